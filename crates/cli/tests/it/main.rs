@@ -75,3 +75,4 @@ mod version;
 mod waivers;
 mod webhooks;
 mod workflow;
+mod workflow_commands;

@@ -53,4 +53,7 @@ done
 shift
 mkdir -p "$new$folder"
 # On Debian it lies where the PATH of users does not lead.
-exec "$(command -v chroot || echo /usr/sbin/chroot)" ${user:+--userspec="$user"} "$new" /bin/sh -c 'cd "$0" && exec "$@"' "$folder" "$@"
+chroot=$(command -v chroot || echo /usr/sbin/chroot)
+PATH=$SEAWORTHY_STEP_PATH
+unset SEAWORTHY_STEP_PATH
+exec "$chroot" ${user:+--userspec="$user"} "$new" /bin/sh -c 'cd "$0" && exec "$@"' "$folder" "$@"

@@ -3,7 +3,7 @@
 use super::artifacts::{Artifacts, EMPTY_TAR};
 use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
 use super::error::{ResumeError, StepError};
-use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command, redirects_stderr};
+use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command, reason_for_doubt};
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
 use super::shell;
@@ -396,9 +396,8 @@ impl<'f> Executor<'f> {
 
         let has_handler =
             task.shell.is_some() && !outputs.iter().flatten().any(|(key, _)| key == shell::NO_HANDLER_OUTPUT);
-        if !has_handler && redirects_stderr(&task) {
-            result.unverified_commands =
-                Some("it redirects stderr, where its shell reports a missing command");
+        if let Some(reason) = reason_for_doubt(&task, has_handler) {
+            result.unverified_commands = Some(reason);
         }
 
         // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.

@@ -7,8 +7,8 @@ use regex::Regex;
 pub(super) const NOT_FOUND: i32 = 127;
 /// How many "not found" messages are kept per step.
 pub(super) const MESSAGES_MAX: usize = 100;
-/// Matches what may precede the name of a script file that is run: `sh -e `, `. ` and a directory.
-const BEFORE_SCRIPT: &str = r"(((\S*/)?(ba|da|a)?sh|\.)\s+(-[eux]+\s+)*)?(\S*/)?";
+/// Matches the name or path of a shell.
+const SHELL: &str = r"(\S*/)?(ba|da|a)?sh";
 
 /// A shell's "not found" message.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +21,11 @@ pub(super) struct NotFound {
 impl NotFound {
     /// Returns whether the task calls the program, or runs the script file that did.
     pub(super) fn is_caused_by(&self, task: &ContainerTask) -> bool {
-        let is_run = |script: &str| has_command(&format!("{BEFORE_SCRIPT}{}", regex::escape(script)), task);
+        let is_run = |file: &str| {
+            // The name may follow `sh -e ` or `. `, and a directory.
+            let command = format!(r"(({SHELL}|\.)\s+(-[eux]+\s+)*)?(\S*/)?{}", regex::escape(file));
+            has_command(&command, &script_of(task, "\n"))
+        };
         is_called(&self.program, task) || self.script.as_deref().is_some_and(is_run)
     }
 }
@@ -45,25 +49,34 @@ pub(super) fn missing_command(line: &str) -> Option<NotFound> {
 
 /// Returns whether the script or command line of a task has the program in the position of a command.
 fn is_called(program: &str, task: &ContainerTask) -> bool {
-    has_command(&regex::escape(program), task)
+    has_command(&regex::escape(program), &script_of(task, "\n"))
 }
 
-/// Returns whether a "not found" message may be missing from the output of a task.
-pub(super) fn redirects_stderr(task: &ContainerTask) -> bool {
-    let script = script_of(task);
-    script.contains("2>") || script.contains("&>")
+/// Returns why a missing command could go unnoticed. A shell that has the handler does not depend on its output.
+pub(super) fn reason_for_doubt(task: &ContainerTask, has_handler: bool) -> Option<&'static str> {
+    // On one line, an argument is not mistaken for a command.
+    let script = script_of(task, " ").replace("\\\n", " ");
+
+    let script_file = format!(r"{SHELL}\s+(-[eux]+\s+)*[^-\s]\S*|[^\s=]+\.sh|\./\S+");
+    if has_command(&script_file, &script) {
+        return Some("it runs a script file, which can hide a missing command");
+    }
+
+    let depends_on_output = !has_handler || has_command(SHELL, &script);
+    let redirects_stderr = script.contains("2>") || script.contains("&>");
+    (depends_on_output && redirects_stderr)
+        .then_some("it redirects stderr, where its shell reports a missing command")
 }
 
-fn script_of(task: &ContainerTask) -> String {
+fn script_of(task: &ContainerTask, separator: &str) -> String {
     let parts = task.shell.iter().chain(task.command.iter().chain(&task.args).flatten());
-    parts.map(String::as_str).collect::<Vec<_>>().join("\n")
+    parts.map(String::as_str).collect::<Vec<_>>().join(separator)
 }
 
-fn has_command(command_pattern: &str, task: &ContainerTask) -> bool {
-    let script = script_of(task);
+fn has_command(command_pattern: &str, script: &str) -> bool {
     let before = r#"(^|[;&|(`{!]|\b(if|then|elif|else|do|while|until|exec|time)\s|\bsh\s+-\w*c\s+['"]?)\s*(\w+=\S*\s+)*"#;
     let pattern = format!(r#"(?m){before}({command_pattern})($|[\s;&|)`'"])"#);
-    Regex::new(&pattern).is_ok_and(|pattern| pattern.is_match(&script))
+    Regex::new(&pattern).is_ok_and(|pattern| pattern.is_match(script))
 }
 
 #[cfg(test)]
@@ -93,6 +106,21 @@ mod tests {
             }
         }
         assert!(!check("sh: 1: jq: not found", "sh print-logs.sh"));
+    }
+
+    #[test]
+    fn the_handler_does_not_cover_another_shell() {
+        let is_doubted = |script: &str| {
+            let task = ContainerTask { shell: Some(script.to_owned()), ..ContainerTask::default() };
+            reason_for_doubt(&task, true).is_some()
+        };
+
+        for script in ["sh -e test", "cd a && /data/test.sh 1", "./test", "sh -c '! jq 2>/dev/null'"] {
+            assert!(is_doubted(script), "{script}");
+        }
+        for script in ["cat test.sh", "A=test.sh", "k6 run \\\n ./test.js", "sh -c jq", "jq 2>/dev/null"] {
+            assert!(!is_doubted(script), "{script}");
+        }
     }
 
     #[test]

@@ -162,11 +162,18 @@ impl ProcessSandbox {
                 command.arg(guess_entrypoint(task.container["image"].str())).args(args.iter().flatten());
             }
         }
-        command.env_clear();
-        let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
-        command.env("PATH", format!("{TOOLS_DIRECTORY}/bin:{path}")).env("CI", "1");
+
+        command.env_clear().env("CI", "1");
         command.envs(INHERITED_ENV.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
         command.envs(self.host_env.iter().cloned()).envs(task.env.iter().cloned());
+
+        // The sandbox is built with the host's programs, so `enter.sh` sets the step's own `PATH` last.
+        let host_path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
+        let step_path = match self.host_env.iter().chain(&task.env).rfind(|(name, _)| name == "PATH") {
+            Some((_, path)) => path.clone(),
+            None => format!("{TOOLS_DIRECTORY}/bin:{host_path}"),
+        };
+        command.env("PATH", host_path).env("SEAWORTHY_STEP_PATH", step_path);
         Ok(command)
     }
 }

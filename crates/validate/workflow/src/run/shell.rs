@@ -9,8 +9,9 @@ pub(crate) const NO_HANDLER_OUTPUT: &str = ".no-handler";
 /// Prefers bash, because the shell that Testkube injects supports bash syntax. BusyBox also calls the handler unless it
 /// was built without that option, and dash never does, so any other shell is tested.
 const SELECT_SHELL: &str = r#"if command -v bash >/dev/null 2>&1; then exec bash -c "$1export -f command_not_found_handle; $0"; fi
-[ "$(sh -c 'command_not_found_handle() { echo called; }; seaworthy-no-such-command; true' 2>/dev/null)" ] || true >/testkube/outputs/.no-handler
-exec sh -c "$1$0""#;
+shell=$(command -v sh || echo /bin/sh)
+[ "$("$shell" -c 'command_not_found_handle() { echo called; }; seaworthy-no-such-command; true' 2>/dev/null)" ] || true >/testkube/outputs/.no-handler
+exec "$shell" -c "$1$0" sh"#;
 /// Records every command that the shell does not find, even if the script ignores the error.
 const NOT_FOUND_HANDLER: &str = "command_not_found_handle() { echo \"$1\" >> /testkube/outputs/.lacks; echo \"$1: command not found\" >&2; \
     return 127; }; ";
