@@ -8,8 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A request can reach a pod that has just stopped, so a Service is down only if this many requests fail in a row.
-const ATTEMPTS: usize = 4;
+/// The simultaneous requests of each attempt. A Service is down only if all of them fail, because kube-proxy keeps
+/// sending a random share to a pod that has just stopped.
+const ATTEMPTS: [usize; 4] = [1, 6, 6, 6];
 
 /// The outages of one Service.
 #[derive(Debug, Default)]
@@ -80,8 +81,16 @@ fn follow(node: &str, url: &str, is_done: &AtomicBool) -> Downtime {
 }
 
 fn responds(node: &str, url: &str) -> bool {
-    let mut curl = Command::new("nsenter");
-    curl.args(["--target", node, "--net", "curl", "--fail", "--insecure", "--noproxy", "*"]);
-    curl.args(["--connect-timeout", "1", "--max-time", "3", url]);
-    (0..ATTEMPTS).any(|_| curl.output().expect("nsenter starts").status.success())
+    for requests in ATTEMPTS {
+        let mut curl = Command::new("nsenter");
+        curl.args(["--target", node, "--net", "curl", "--fail", "--insecure", "--noproxy", "*"]);
+        curl.args(["--connect-timeout", "1", "--max-time", "3", "--parallel", "--parallel-immediate"]);
+        curl.args(["--write-out", "exit code %{exitcode};"]).args(vec![url; requests]);
+
+        let output = curl.output().expect("nsenter starts");
+        if String::from_utf8_lossy(&output.stdout).contains("exit code 0;") {
+            return true;
+        }
+    }
+    false
 }
