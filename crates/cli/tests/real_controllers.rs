@@ -54,11 +54,16 @@ fn load_alone_makes_the_real_controllers_create_pods_twice_unless_their_gates_ar
 
 #[test]
 fn after_a_restore_the_real_endpointslice_controller_stalls_with_some_seeds() {
-    let ask = ["simulate", "etcd-restored-endpoints", "--seeds", "12"];
-    for (more, violated) in [(&[][..], 12), (&["--component", MANAGER], 4)] {
-        let ran = with_programs().run(ask.iter().chain(more).copied());
-        assert!(ran.exits(1).contains(&format!("12 runs, {violated} with a violation")), "{}", ran.stdout);
-    }
+    let stalls = |options: &[&str]| {
+        let ask = ["simulate", "etcd-restored-endpoints", "--seeds", "12"];
+        let ran = with_programs().run(ask.iter().chain(options).copied());
+        (0..=12).find(|count| ran.exits(1).contains(&format!("12 runs, {count} with a violation")))
+    };
+    assert_eq!(stalls(&[]), Some(12));
+
+    // Simulated time follows a guest's instructions, so the exact count depends on how the guest was built.
+    let real = stalls(&["--component", MANAGER]);
+    assert!(matches!(real, Some(1..12)), "{real:?}");
 }
 
 /// Simulated time follows a guest's instructions, so the hashes hold only for Go 1.26.8 and the present `guests/go`.
