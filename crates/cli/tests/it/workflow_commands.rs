@@ -67,7 +67,48 @@ fn discarding_stderr_does_not_hide_a_missing_command() {
     for healthy in [report(&busybox, "! command -v no-such-tool 2>/dev/null"), report(&dash, "true")] {
         expect(&healthy, &[("it", "pass")]);
         assert!(!has_gap(&healthy), "{healthy}");
+        assert_eq!(healthy["verdict"]["result"], "proven");
     }
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_script_file_is_not_verified_however_it_is_called() {
+    if !can_run_steps() {
+        return;
+    }
+
+    let spec = r##"
+  content:
+    files:
+    - {path: /data/bin/smoke, mode: 493, content: "#!/bin/sh\n! no-such-tool 2>/dev/null\n"}
+    - {path: /data/bin/plain, mode: 493, content: "! no-such-tool 2>/dev/null\n"}
+  container: {env: [{name: PATH, value: "/data/bin:/usr/bin:/bin"}]}
+  steps:
+  - {name: hidden-path, shell: /data/bin/smoke}
+  - {name: hidden-name, shell: 'true && smoke | cat'}
+  - {name: hidden-command, run: {command: [smoke]}}
+  - {name: hidden-no-shebang, run: {command: [plain]}}
+  - {name: hidden-variable, shell: 'A=smoke; "$A"'}
+  - {name: hidden-substitution, shell: 'echo "$(echo "$(smoke)")"'}
+  - {name: hidden-after-assignment, shell: 'A=$(date) smoke'}
+  - {name: hidden-after-comment, shell: "true # it's next\nsmoke # that's all"}
+  - {name: hidden-created, shell: 'cd bin; cp smoke new; new'}
+  - {name: hidden-launcher, shell: timeout 60 smoke}
+  - {name: hidden-argument, shell: 'find . -name bin -exec /data/bin/smoke {} +'}
+  - {name: verified-text, shell: "echo 'a; smoke' \"b | smoke\" \\\n smoke 2>&1 # ; smoke"}
+  - {name: verified-loop, shell: 'for a in 1 2; do if [ "$(/bin/date)" ]; then b=$((a + 1)); fi; done'}
+  - {name: verified-command, run: {command: [ls, /data]}}
+  - {name: verified-inline, run: {command: [sh, -c, 'ls | cat']}}
+"##;
+    let (_, report) = run(&cli(), spec, &[]);
+
+    let coverage = report["coverage"].to_string();
+    for name in spec.lines().filter_map(|line| line.strip_prefix("  - {name: ")?.split(',').next()) {
+        let has_gap = coverage.contains(&format!("the commands of step {name}"));
+        assert_eq!(has_gap, name.starts_with("hidden"), "{name}: {coverage}");
+    }
+    assert_eq!(report["verdict"]["result"], "nothing_wrong", "{report}");
 }
 
 #[test]

@@ -227,6 +227,8 @@ pub(in crate::commands) fn run_workflows(
 
     draft.records_coverage =
         draft.chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| !check.gaps.is_empty());
+    draft.is_partial = draft.records_coverage;
+    draft.omission = draft.is_partial.then(|| "judged by exit codes".to_owned());
     draft.headline = headline(&draft);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

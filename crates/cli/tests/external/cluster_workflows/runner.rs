@@ -122,6 +122,16 @@ fn steps_get_ordinary_containers() {
 ";
     user.check(spec, &[], "pass", &[]);
 
+    let spec = r##"
+  content: {files: [{path: /data/smoke, mode: 493, content: "#!/bin/sh\n! no-such-tool 2>/dev/null\n"}]}
+  steps:
+  - {name: script, run: {command: [/data/smoke]}}
+  - {name: compiled-command, run: {command: [ls]}}
+  - {name: compiled-pipe, shell: ls | cat}
+"##;
+    let coverage = run(&user.cli, spec, &[]).1["coverage"].to_string();
+    assert!(coverage.contains("step script") && !coverage.contains("step compiled"), "{coverage}");
+
     // CoreDNS's image has no shell and no libc.
     let spec = r#"
   pod: {securityContext: {runAsUser: 0}}

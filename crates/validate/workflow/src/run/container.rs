@@ -178,7 +178,10 @@ impl ContainerSandbox {
         };
         command.args(["--pull", pull]);
 
-        let script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
+        let mut script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
+        if let (Some(words), Some(inspection)) = (&mut script, &task.inspection) {
+            words.splice(..0, shell::inspection_prefix(inspection));
+        }
         let words = script.as_ref().or(task.command.as_ref()).map_or(&[][..], Vec::as_slice);
         if let Some(first) = words.first() {
             command.args(["--entrypoint", first]);

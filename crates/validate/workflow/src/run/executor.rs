@@ -3,12 +3,12 @@
 use super::artifacts::{Artifacts, EMPTY_TAR};
 use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
 use super::error::{ResumeError, StepError};
-use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command, reason_for_doubt};
+use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command};
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
-use super::shell;
 use super::task::task;
 use super::{CancelReason, CancelToken, RunContext, RunEvent, content, parse_duration};
+use super::{inspection, shell};
 use crate::expression::{EvalError, Expression, Scope, is_truthy, render};
 use crate::plan::{Action, Step};
 use object::Value;
@@ -354,6 +354,12 @@ impl<'f> Executor<'f> {
         let mut task = self.prepare_task(container, &scope)?;
         task.env.push((STEP_OUTPUTS_VARIABLE.to_owned(), STEP_OUTPUTS_DIRECTORY.to_owned()));
 
+        let is_seaworthy =
+            task.command.iter().flatten().next().is_some_and(|first| first.ends_with("seaworthy"));
+        if !is_seaworthy {
+            task.inspection = inspection::script(&task);
+        }
+
         let last_lines = Mutex::new(VecDeque::new());
         let reported = Mutex::new(BTreeSet::new());
         let on_line = |line: &str| {
@@ -394,18 +400,16 @@ impl<'f> Executor<'f> {
         let outputs = self.sandbox.files().outputs();
         self.read_outputs(step, outputs.as_deref().unwrap_or_default(), &mut missing, result);
 
-        let has_handler =
-            task.shell.is_some() && !outputs.iter().flatten().any(|(key, _)| key == shell::NO_HANDLER_OUTPUT);
-        if let Some(reason) = reason_for_doubt(&task, has_handler) {
-            result.unverified_commands = Some(reason);
+        if !is_seaworthy
+            && matches!(outcome, ExitOutcome::Exited(_))
+            && missing.is_empty()
+            && result.unverified_commands.is_none()
+        {
+            result.unverified_commands =
+                inspection::reason_for_doubt(&task, outputs.as_deref().unwrap_or_default());
         }
 
         // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
-        let is_seaworthy = task
-            .command
-            .as_ref()
-            .and_then(|words| words.first())
-            .is_some_and(|first| first.ends_with("seaworthy"));
         let outcome = match outcome {
             ExitOutcome::Exited(code @ 2..=4) if is_seaworthy => {
                 ExitOutcome::Error(format!("seaworthy could not complete its checks (exit code {code})"))
@@ -445,7 +449,7 @@ impl<'f> Executor<'f> {
                 let line =
                     format!("output {key} is ignored because it is larger than {OUTPUT_BYTES_MAX} bytes");
                 (self.run.on_event)(RunEvent::Line(&self.path, &line));
-            } else if key != shell::NO_HANDLER_OUTPUT {
+            } else if key != shell::NO_HANDLER_OUTPUT && key != inspection::NO_SCRIPTS_OUTPUT {
                 self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
             }
         }

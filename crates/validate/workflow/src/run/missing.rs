@@ -24,7 +24,7 @@ impl NotFound {
         let is_run = |file: &str| {
             // The name may follow `sh -e ` or `. `, and a directory.
             let command = format!(r"(({SHELL}|\.)\s+(-[eux]+\s+)*)?(\S*/)?{}", regex::escape(file));
-            has_command(&command, &script_of(task, "\n"))
+            has_command(&command, &script_of(task))
         };
         is_called(&self.program, task) || self.script.as_deref().is_some_and(is_run)
     }
@@ -49,28 +49,12 @@ pub(super) fn missing_command(line: &str) -> Option<NotFound> {
 
 /// Returns whether the script or command line of a task has the program in the position of a command.
 fn is_called(program: &str, task: &ContainerTask) -> bool {
-    has_command(&regex::escape(program), &script_of(task, "\n"))
+    has_command(&regex::escape(program), &script_of(task))
 }
 
-/// Returns why a missing command could go unnoticed. A shell that has the handler does not depend on its output.
-pub(super) fn reason_for_doubt(task: &ContainerTask, has_handler: bool) -> Option<&'static str> {
-    // On one line, an argument is not mistaken for a command.
-    let script = script_of(task, " ").replace("\\\n", " ");
-
-    let script_file = format!(r"{SHELL}\s+(-[eux]+\s+)*[^-\s]\S*|[^\s=]+\.sh|\./\S+");
-    if has_command(&script_file, &script) {
-        return Some("it runs a script file, which can hide a missing command");
-    }
-
-    let depends_on_output = !has_handler || has_command(SHELL, &script);
-    let redirects_stderr = script.contains("2>") || script.contains("&>");
-    (depends_on_output && redirects_stderr)
-        .then_some("it redirects stderr, where its shell reports a missing command")
-}
-
-fn script_of(task: &ContainerTask, separator: &str) -> String {
+fn script_of(task: &ContainerTask) -> String {
     let parts = task.shell.iter().chain(task.command.iter().chain(&task.args).flatten());
-    parts.map(String::as_str).collect::<Vec<_>>().join(separator)
+    parts.map(String::as_str).collect::<Vec<_>>().join("\n")
 }
 
 fn has_command(command_pattern: &str, script: &str) -> bool {
@@ -106,21 +90,6 @@ mod tests {
             }
         }
         assert!(!check("sh: 1: jq: not found", "sh print-logs.sh"));
-    }
-
-    #[test]
-    fn the_handler_does_not_cover_another_shell() {
-        let is_doubted = |script: &str| {
-            let task = ContainerTask { shell: Some(script.to_owned()), ..ContainerTask::default() };
-            reason_for_doubt(&task, true).is_some()
-        };
-
-        for script in ["sh -e test", "cd a && /data/test.sh 1", "./test", "sh -c '! jq 2>/dev/null'"] {
-            assert!(is_doubted(script), "{script}");
-        }
-        for script in ["cat test.sh", "A=test.sh", "k6 run \\\n ./test.js", "sh -c jq", "jq 2>/dev/null"] {
-            assert!(!is_doubted(script), "{script}");
-        }
     }
 
     #[test]

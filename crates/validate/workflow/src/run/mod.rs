@@ -16,6 +16,7 @@ mod directories;
 mod error;
 mod executor;
 mod git;
+mod inspection;
 mod junit;
 mod matrix;
 mod missing;

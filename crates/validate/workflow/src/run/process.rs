@@ -151,6 +151,9 @@ impl ProcessSandbox {
             command.arg(&directory).arg(&directory);
         }
         command.arg("--");
+        if let Some(inspection) = &task.inspection {
+            command.args(shell::inspection_prefix(inspection));
+        }
         match (&task.shell, &task.command, &task.args) {
             (Some(script), ..) => {
                 command.args(shell::argv(script));

@@ -127,6 +127,8 @@ pub struct ContainerTask {
     pub env: Vec<(String, String)>,
     /// The working directory. Empty for the image's default.
     pub directory: String,
+    /// A script to run first, in the same environment. A runner skips it if the container may lack a shell.
+    pub inspection: Option<String>,
 }
 
 /// How a command ended.

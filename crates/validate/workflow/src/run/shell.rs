@@ -16,6 +16,11 @@ exec "$shell" -c "$1$0" sh"#;
 const NOT_FOUND_HANDLER: &str = "command_not_found_handle() { echo \"$1\" >> /testkube/outputs/.lacks; echo \"$1: command not found\" >&2; \
     return 127; }; ";
 
+/// Returns the start of a command line that runs an inspection, and then the rest of the line.
+pub(crate) fn inspection_prefix(inspection: &str) -> [String; 4] {
+    ["/bin/sh", "-c", &format!("({inspection}); exec \"$@\""), "sh"].map(str::to_owned)
+}
+
 /// Returns the command that runs a script with `set -e`.
 pub(crate) fn argv(script: &str) -> [String; 5] {
     ["/bin/sh", "-c", SELECT_SHELL, &format!("set -e\n{script}"), NOT_FOUND_HANDLER].map(str::to_owned)

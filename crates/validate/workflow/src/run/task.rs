@@ -90,7 +90,15 @@ pub(crate) fn task(
     let list = |name: &str| container[name].as_list().map(|list| list.iter().map(text).collect::<Vec<_>>());
     let shell = shell.map(|script| render(script, &scope)).transpose()?;
     let directory = working_directory(&container);
-    Ok(ContainerTask { shell, command: list("command"), args: list("args"), env, directory, container })
+    Ok(ContainerTask {
+        shell,
+        command: list("command"),
+        args: list("args"),
+        env,
+        directory,
+        container,
+        inspection: None,
+    })
 }
 
 fn working_directory(container: &Value) -> String {
@@ -114,6 +122,7 @@ pub(crate) fn outline(container: &Value) -> ContainerTask {
         env: Vec::new(),
         directory,
         container: rest,
+        inspection: None,
     }
 }
 

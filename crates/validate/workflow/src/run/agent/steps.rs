@@ -1,7 +1,7 @@
 //! Runs the commands of steps inside their container.
 //!
-//! A request is a JSON object with `argv`, `env`, `directory`, `isScript` and `mark`. The command writes to the
-//! container's log. After it has ended, the log gets the mark followed by a JSON object with the result.
+//! A request is a JSON object with `argv`, `env`, `directory`, `isScript`, `inspection` and `mark`. The command writes to
+//! the container's log. After it has ended, the log gets the mark followed by a JSON object with the result.
 
 use super::tools::PRELOAD_VARIABLE;
 use super::{AgentError, ENTRYPOINT_MARK, TOOLS, wait_until};
@@ -73,6 +73,8 @@ fn execute(container: &str, request: &Value) -> Result<Value, AgentError> {
         return Ok(value!({"error": format!("could not create workingDir {directory}: {error}")}));
     }
 
+    inspect(request);
+
     let kills_before = oom_kills();
     // One pipe for both streams keeps the mark behind the command's last output.
     let child = match command(request).stderr(io::stdout()).spawn().map(|child| Pid::from_child(&child)) {
@@ -92,6 +94,20 @@ fn execute(container: &str, request: &Value) -> Result<Value, AgentError> {
         code.is_some() || Path::new(&file(container, "stop")).exists()
     })?;
     Ok(value!({"exitCode": code, "isOomKilled": code != Some(0) && oom_kills() > kills_before}))
+}
+
+/// Runs the inspection in its own process, because a shell in front of the command would drop some of its variables.
+fn inspect(request: &Value) {
+    let script = request["inspection"].str();
+    if script.is_empty() {
+        return;
+    }
+
+    let inspection = value!({
+        "argv": ["/bin/sh", "-c", script], "env": request["env"].clone(), "directory": request["directory"].str(), "isScript": true,
+    });
+    // If this fails, the step's commands are reported as not verified.
+    drop(command(&inspection).status());
 }
 
 /// Runs the command of a readiness probe next to the running command.

@@ -32,6 +32,7 @@ pub(super) fn request(task: &ContainerTask, mark: &str) -> String {
     let env: Value = task.env.iter().map(|(name, value)| (Key::new(name), Value::from(value))).collect();
     json::to_string(&value!({
         "argv": argv, "env": env, "directory": task.directory.as_str(), "isScript": task.shell.is_some(), "mark": mark,
+        "inspection": task.inspection.as_deref().unwrap_or_default(),
     }))
 }
 
