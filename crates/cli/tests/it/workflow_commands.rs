@@ -96,6 +96,10 @@ fn a_script_file_is_not_verified_however_it_is_called() {
   - {name: hidden-created, shell: 'cd bin; cp smoke new; new'}
   - {name: hidden-launcher, shell: timeout 60 smoke}
   - {name: hidden-argument, shell: 'find . -name bin -exec /data/bin/smoke {} +'}
+  - {name: hidden-other-launcher, shell: ionice smoke}
+  - {name: hidden-relative, shell: 'cd bin; ionice ./smoke'}
+  - {name: hidden-escaped-quote, shell: "echo $'a\\''; smoke; echo 'b'"}
+  - {name: hidden-short-loop, shell: 'set -- a; for b do smoke; done'}
   - {name: verified-text, shell: "echo 'a; smoke' \"b | smoke\" \\\n smoke 2>&1 # ; smoke"}
   - {name: verified-loop, shell: 'for a in 1 2; do if [ "$(/bin/date)" ]; then b=$((a + 1)); fi; done'}
   - {name: verified-command, run: {command: [ls, /data]}}

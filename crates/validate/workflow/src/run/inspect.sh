@@ -23,3 +23,7 @@ check_command() {
     check_file "$found"
 }
 
+check_argument() {
+    if command -v "$1"; then check_file "$(command -v "$1")"; fi
+}
+

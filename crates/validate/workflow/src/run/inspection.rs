@@ -22,7 +22,7 @@ const LAUNCHERS: &str = ". alias builtin case chroot command coproc env eval exe
 
 /// Matches an escape, a string, a comment, an expansion or the redirection of a file descriptor.
 static TEXT: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"(?s)\\.|'[^']*'|"(\\.|[^"\\])*"|(^|\s)#[^\n]*|\$\(\([^()]*\)\)|\$\{[^}]*\}|[<>]&|&>"#)
+    Regex::new(r#"(?s)\\.|\$'(\\.|[^'\\])*'|'[^']*'|"(\\.|[^"\\])*"|(^|[\s;&|])#[^\n]*|\$\(\([^()]*\)\)|\$\{[^}]*\}|[<>]&|&>"#)
         .expect("a valid pattern")
 });
 
@@ -37,11 +37,13 @@ pub(super) fn script(task: &ContainerTask) -> Option<String> {
         _ => return None,
     };
 
+    let changes_directory = commands.iter().flatten().any(|word| word == "cd" || word == "pushd");
     let mut checks = BTreeSet::new();
     for command in &commands {
         let words: Vec<&str> = command.iter().map(String::as_str).collect();
         let (program, arguments) = match words.as_slice() {
-            [] | ["command", "-v", ..] | ["[" | "[[" | "}", ..] => continue,
+            [] | ["command", "-v", ..] | ["[" | "[[" | "}" | "cd" | "echo" | "printf", ..] => continue,
+            ["for", _, "do", ..] => return None,
             [program, arguments @ ..] => (*program, arguments),
         };
         let is_launcher = LAUNCHERS.split(' ').any(|launcher| launcher == file_name(program));
@@ -53,8 +55,14 @@ pub(super) fn script(task: &ContainerTask) -> Option<String> {
         if program != "seaworthy" {
             checks.insert(format!("check_command {program}\n"));
         }
-        for path in arguments.iter().filter(|word| word.contains('/') && is_literal(word)) {
-            checks.insert(format!("check_file {path}\n"));
+
+        // Any program may run one of its arguments.
+        for word in arguments.iter().filter(|word| is_literal(word) && !word.starts_with('-')) {
+            let is_relative_path = word.contains('/') && !word.starts_with('/') && !word.contains("://");
+            if is_relative_path && changes_directory {
+                return None;
+            }
+            checks.insert(format!("check_argument {word}\n"));
         }
     }
 
@@ -97,7 +105,7 @@ fn without_text(script: &str) -> String {
 
     let code = TEXT.replace_all(script, |found: &Captures<'_>| {
         let text = &found[0];
-        if text == "\\\n" || text.trim_start().starts_with('#') {
+        if text == "\\\n" || text.trim_start().trim_start_matches([';', '&', '|']).starts_with('#') {
             return " ".to_owned();
         }
 
