@@ -29,9 +29,14 @@ fn a_quoted_not_found_message_is_not_a_missing_command() {
     let spec = r#"
   steps:
   - {name: quotes, shell: 'echo "/bin/sh: 1: migrate: not found"'}
+  - {name: quotes-and-calls, shell: 'echo "sh: 1: date: not found"; date'}
   - {name: ignores, run: {command: [sh, -c, "no-such-tool || true"]}}
 "#;
-    expect(&run(&cli(), spec, &[]).1, &[("quotes", "pass"), ("ignores", "error")]);
+    let (_, report) = run(&cli(), spec, &[]);
+    expect(&report, &[("quotes", "pass"), ("quotes-and-calls", "pass"), ("ignores", "error")]);
+
+    let (_, report) = run(&cli(), "  steps: [{name: it, run: {command: [sh, -c, no-such-tool]}}]", &[]);
+    assert!(report.to_string().contains("command not found: no-such-tool"), "{report}");
 }
 
 #[test]
@@ -57,7 +62,7 @@ fn discarding_stderr_does_not_hide_a_missing_command() {
         run(&cli.with_env("PATH", &bin.to_string_lossy()), &spec, &[]).1
     };
     let has_gap =
-        |report: &serde_json::Value| report["coverage"].to_string().contains("the commands of step it");
+        |report: &serde_json::Value| report["coverage"].to_string().contains("the result of step it");
 
     let missing = "! no-such-tool 2>/dev/null";
     assert!(report(&busybox, missing).to_string().contains("command not found: no-such-tool"));
@@ -83,6 +88,7 @@ fn a_script_file_is_not_verified_however_it_is_called() {
     files:
     - {path: /data/bin/smoke, mode: 493, content: "#!/bin/sh\n! no-such-tool 2>/dev/null\n"}
     - {path: /data/bin/plain, mode: 493, content: "! no-such-tool 2>/dev/null\n"}
+    - {path: /data/text, mode: 420, content: "#!/bin/sh\n! no-such-tool 2>/dev/null\n"}
   container: {env: [{name: PATH, value: "/data/bin:/usr/bin:/bin"}]}
   steps:
   - {name: hidden-path, shell: /data/bin/smoke}
@@ -100,19 +106,107 @@ fn a_script_file_is_not_verified_however_it_is_called() {
   - {name: hidden-relative, shell: 'cd bin; ionice ./smoke'}
   - {name: hidden-escaped-quote, shell: "echo $'a\\''; smoke; echo 'b'"}
   - {name: hidden-short-loop, shell: 'set -- a; for b do smoke; done'}
+  - {name: hidden-make, shell: make --version}
+  - {name: hidden-directory, shell: run-parts --test /data/bin}
+  - {name: hidden-not-executable, shell: rbash /data/text}
   - {name: verified-text, shell: "echo 'a; smoke' \"b | smoke\" \\\n smoke 2>&1 # ; smoke"}
   - {name: verified-loop, shell: 'for a in 1 2; do if [ "$(/bin/date)" ]; then b=$((a + 1)); fi; done'}
   - {name: verified-command, run: {command: [ls, /data]}}
-  - {name: verified-inline, run: {command: [sh, -c, 'ls | cat']}}
+  - {name: verified-inline, run: {command: [sh, -c, 'ls; date']}}
 "##;
+    expect_gaps_for_hidden_steps(spec);
+}
+
+/// Runs steps of one line each, and asserts that exactly those whose names start with `hidden` are not verified.
+#[track_caller]
+fn expect_gaps_for_hidden_steps(spec: &str) {
     let (_, report) = run(&cli(), spec, &[]);
 
     let coverage = report["coverage"].to_string();
     for name in spec.lines().filter_map(|line| line.strip_prefix("  - {name: ")?.split(',').next()) {
-        let has_gap = coverage.contains(&format!("the commands of step {name}"));
+        let has_gap = coverage.contains(&format!("the result of step {name}\""));
         assert_eq!(has_gap, name.starts_with("hidden"), "{name}: {coverage}");
     }
     assert_eq!(report["verdict"]["result"], "nothing_wrong", "{report}");
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn an_exit_code_that_can_hide_a_failure_is_not_verified() {
+    if !can_run_steps() {
+        return;
+    }
+
+    expect_gaps_for_hidden_steps(
+        r#"
+  steps:
+  - {name: verified-pipefail, shell: "set -euo pipefail\ndate | cat"}
+  - {name: verified-search, shell: 'date | cat | grep -q :'}
+  - {name: verified-input, shell: 'echo "a|b" | cat || true'}
+  - {name: hidden-pipe, shell: 'false | cat'}
+  - {name: hidden-pipe-on-two-lines, shell: "false |\n  cat"}
+  - {name: hidden-late-pipefail, shell: 'false | cat; set -o pipefail'}
+  - {name: hidden-inverted-search, shell: '! false | grep error'}
+  - {name: hidden-not-found, shell: 'ionice no-such-tool || true'}
+  - {name: hidden-empty-script, shell: '# later'}
+  - {name: hidden-no-command, container: {command: ["false"]}}
+  - {name: verified-negative, negative: true, shell: 'false'}
+  - {name: hidden-syntax-error, negative: true, shell: 'true; done'}
+  - {name: hidden-timeout, negative: true, timeout: 1s, shell: sleep 60}
+  - {name: hidden-in-group, negative: true, steps: [{shell: 'ionice no-such-tool || false'}]}
+"#,
+    );
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_step_is_no_more_verified_than_its_junit_reports_and_seaworthy_commands() {
+    if !can_run_steps() {
+        return;
+    }
+
+    expect_gaps_for_hidden_steps(
+        r#"
+  container: {workingDir: /data}
+  content:
+    files:
+    - {path: passed.xml, content: '<testsuite><testcase name="a"/></testsuite>'}
+    - {path: failed.xml, content: '<testsuite><testcase name="a"><failure/></testcase></testsuite>'}
+    - {path: skipped.xml, content: '<testsuite><testcase name="a"><skipped/></testcase></testsuite>'}
+    - {path: cut.xml, content: '<testsuite><testcase name="a"/>'}
+    - path: inner.yaml
+      content: |
+        {apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {name: waits}, spec: {steps: [{delay: 1ms}]}}
+  steps:
+  - {name: verified-tests, shell: 'true', artifacts: {paths: [passed.xml, skipped.xml]}}
+  - {name: verified-optional, optional: true, shell: 'false'}
+  - {name: verified-report-of-optional, artifacts: {paths: [failed.xml]}}
+  - {name: hidden-failed, shell: 'true', artifacts: {paths: [failed.xml]}}
+  - {name: hidden-skipped, shell: 'true', artifacts: {paths: [skipped.xml]}}
+  - {name: hidden-cut, shell: 'true', artifacts: {paths: [cut.xml]}}
+  - {name: verified-seaworthy, shell: seaworthy workflow lint inner.yaml}
+  - {name: hidden-ignored, shell: 'seaworthy workflow lint absent.yaml >/dev/null 2>&1 || true'}
+  - {name: hidden-partial, run: {command: [seaworthy, workflow, run, inner.yaml]}}
+"#,
+    );
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_workflow_that_runs_no_command_is_not_proven() {
+    if !can_run_steps() {
+        return;
+    }
+
+    let result = |spec: &str| run(&cli(), spec, &[]).1["verdict"]["result"].clone();
+    let with_condition = |condition: &str| {
+        format!("  steps: [{{condition: '{condition}', shell: 'true'}}, {{artifacts: {{paths: ['*']}}}}]")
+    };
+
+    assert_eq!(result("  steps: []"), "could_not_look");
+    assert_eq!(result("  steps: [{name: it, container: {command: ['false']}}]"), "could_not_look");
+    assert_eq!(result(&with_condition("false")), "nothing_wrong");
+    assert_eq!(result(&with_condition("true")), "proven");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
 use object::Value;
 use pipeline::failure::Failure;
-use report::{Draft, Headline, Outcome, Source};
+use report::{Chapter, Draft, Headline, Outcome, Source};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -225,8 +225,10 @@ pub(in crate::commands) fn run_workflows(
         draft.chapters.push(run.workflow(workflow, &overrides).chapter());
     }
 
-    draft.records_coverage =
-        draft.chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| !check.gaps.is_empty());
+    let has_gaps = |chapter: &Chapter| {
+        !chapter.gaps.is_empty() || chapter.checks.iter().any(|check| !check.gaps.is_empty())
+    };
+    draft.records_coverage = draft.chapters.iter().any(has_gaps);
     draft.is_partial = draft.records_coverage;
     draft.omission = draft.is_partial.then(|| "judged by exit codes".to_owned());
     draft.headline = headline(&draft);

@@ -127,7 +127,7 @@ fn steps_get_ordinary_containers() {
   steps:
   - {name: script, run: {command: [/data/smoke]}}
   - {name: compiled-command, run: {command: [ls]}}
-  - {name: compiled-pipe, shell: ls | cat}
+  - {name: compiled-pipe, shell: ls | grep .}
 "##;
     let coverage = run(&user.cli, spec, &[]).1["coverage"].to_string();
     assert!(coverage.contains("step script") && !coverage.contains("step compiled"), "{coverage}");

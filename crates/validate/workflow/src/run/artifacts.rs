@@ -3,6 +3,7 @@
 use super::error::StepError;
 use super::executor::Executor;
 use super::junit::JunitSummary;
+use super::result::StepResult;
 use crate::expression::{render, text};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -25,8 +26,12 @@ pub(crate) struct Artifacts {
 }
 
 impl Executor<'_> {
-    /// Saves the files, and returns the failed test cases of the JUnit reports among them.
-    pub(crate) fn save_artifacts(&mut self, artifacts: &Value) -> Result<Vec<String>, StepError> {
+    /// Saves the files, and adds what the JUnit reports among them show to the step's result.
+    pub(crate) fn save_artifacts(
+        &mut self,
+        artifacts: &Value,
+        result: &mut StepResult,
+    ) -> Result<(), StepError> {
         let directory = render(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.scope)?;
         let patterns = artifacts["paths"]
             .items()
@@ -84,6 +89,11 @@ impl Executor<'_> {
             saved.files.push(relative_path);
         }
 
-        Ok(saved.reports[earlier_reports..].iter().flat_map(JunitSummary::failures).collect())
+        let reports = &saved.reports[earlier_reports..];
+        result.causes.failed_tests = reports.iter().flat_map(JunitSummary::failures).collect();
+        if !self.last_test_failed {
+            result.add_doubt(JunitSummary::doubt(reports));
+        }
+        Ok(())
     }
 }

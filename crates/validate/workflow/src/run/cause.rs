@@ -3,8 +3,9 @@
 //! A `seaworthy` command inside a step leaves its report among the step's outputs, which every runner can read back.
 //! Any program in the step can write there, so these files are untrusted.
 
+use super::doubt::Doubt;
 use object::{CollectMap, OrderBy};
-use report::{Chapter, Draft, Examined, Finding, GapKind, Outcome, Report, Source};
+use report::{Chapter, Decision, Draft, Examined, Finding, Gap, GapKind, Outcome, Report, Source, Verdict};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -13,6 +14,9 @@ pub const STEP_OUTPUTS_VARIABLE: &str = "SEAWORTHY_STEP_OUTPUTS";
 pub(super) const STEP_OUTPUTS_DIRECTORY: &str = "/testkube/outputs";
 /// The prefix of the outputs that are reports.
 pub(super) const REPORT_PREFIX: &str = ".report-";
+
+/// Marks the report of a command that passed without verifying everything.
+const PARTIAL_NOTE: &str = "partial";
 
 const REPORT_BYTES_MAX: usize = 4 << 20;
 /// How many findings of one step are kept, the most urgent first.
@@ -28,7 +32,7 @@ const ERROR_WORDS: [&str; 10] =
     ["error", "fail", "fatal", "panic", "exception", "assert", "refused", "denied", "timed out", "not found"];
 
 /// Leaves the findings and errors of a command for the workflow step that runs it. A later run of the same command
-/// line replaces them, so a command that passes in the end leaves only what it was not allowed to read.
+/// line replaces them, so a command that passes in the end leaves only what it did not read or verify.
 pub fn leave_report(
     directory: &Path,
     command_line: &str,
@@ -39,7 +43,8 @@ pub fn leave_report(
         directory.join(format!("{REPORT_PREFIX}{:016x}", object::fnv::digest(command_line.as_bytes())));
     let forbidden = report.coverage.iter().flat_map(|coverage| coverage.of_kind(GapKind::Forbidden));
     let forbidden: Vec<String> = forbidden.filter(|_| has_passed).map(|gap| gap.subject.clone()).collect();
-    if has_passed && forbidden.is_empty() {
+    let is_partial = has_passed && leaves_something_open(report);
+    if has_passed && forbidden.is_empty() && !is_partial {
         return if path.exists() { std::fs::remove_file(path) } else { Ok(()) };
     }
     let mut chapter = Chapter::new("step", "Step", Examined::count(report.chapters.len(), "section"));
@@ -58,10 +63,26 @@ pub fn leave_report(
     chapter.errors.extend(errors.take(FINDINGS_MAX).cloned());
     let mut draft = Draft::new(&report.command, Source::default());
     draft.chapters.push(chapter);
+    draft.notes.extend(is_partial.then(|| PARTIAL_NOTE.to_owned()));
+
     let json = report::write::json(&draft.conclude()).map_err(std::io::Error::other)?;
     std::fs::write(&path, json)?;
     // In a pod, another user reads the file.
     super::directories::set_mode(&path, 0o644)
+}
+
+/// Returns whether a command could not settle something that it was asked, as opposed to being asked about a part.
+fn leaves_something_open(report: &Report) -> bool {
+    let is_chosen = |gap: &Gap| matches!(gap.kind, GapKind::Excluded | GapKind::Waived | GapKind::Unmatched);
+    let has_gap = report.coverage.iter().flat_map(|coverage| &coverage.gaps).any(|gap| !is_chosen(gap));
+
+    // A command also passes with a failure if it was given `--exit-zero`.
+    let is_open =
+        |finding: &&Finding| finding.too_new || finding.counts() && finding.outcome == Outcome::Fail;
+    let has_finding = report.ranked().iter().any(is_open);
+    let lacks_go = report.decision.is_some_and(|decision| decision != Decision::Go);
+
+    report.verdict.result != Verdict::Proven && (has_gap || has_finding || lacks_go)
 }
 
 /// What is known about the failure of a step, besides its output.
@@ -73,6 +94,8 @@ pub struct Causes {
     errors: Vec<String>,
     /// What those that passed were not allowed to read.
     pub(super) forbidden: Vec<String>,
+    /// Whether one of those that passed left something open.
+    is_partial: bool,
     /// The failed test cases in the JUnit reports that the step saved.
     pub(super) failed_tests: Vec<String>,
 }
@@ -97,9 +120,22 @@ impl Causes {
         self.findings.truncate(FINDINGS_MAX);
         self.forbidden.extend(report.chapters.iter().flat_map(|chapter| chapter.prose.iter().cloned()));
         self.forbidden.truncate(NAMED_MAX);
+        self.is_partial |= report.notes.iter().any(|note| note == PARTIAL_NOTE);
         self.errors.extend(report.chapters.into_iter().flat_map(|chapter| chapter.errors));
         self.errors.truncate(FINDINGS_MAX);
         true
+    }
+
+    pub(super) fn could_not_check(&self) -> bool {
+        !self.errors.is_empty() && self.findings.iter().all(|finding| finding.outcome != Outcome::Fail)
+    }
+
+    /// Returns what the `seaworthy` commands of a step say against its exit code of 0.
+    pub(super) fn doubt(&self) -> Option<Doubt> {
+        if !self.findings.is_empty() || !self.errors.is_empty() {
+            return Some(Doubt::IgnoredSeaworthy);
+        }
+        self.is_partial.then_some(Doubt::PartialSeaworthy)
     }
 
     /// Returns the findings as those of one step, with identities of their own and no worse than `outcome`.

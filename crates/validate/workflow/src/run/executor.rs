@@ -1,9 +1,10 @@
 //! Runs the steps of one sandbox in order, with their conditions, retries and timeouts.
 
 use super::artifacts::{Artifacts, EMPTY_TAR};
-use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
+use super::cause::{REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
+use super::doubt::Doubt;
 use super::error::{ResumeError, StepError};
-use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command};
+use super::missing::Messages;
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
 use super::task::task;
@@ -39,6 +40,8 @@ pub(crate) struct Executor<'f> {
     /// Whether any step has failed so far. `group_has_failed` covers only the current group of steps.
     has_failed: bool,
     group_has_failed: bool,
+    /// Whether the last command or group of workers failed, even if that was optional or expected.
+    pub last_test_failed: bool,
 }
 
 impl<'f> Executor<'f> {
@@ -65,6 +68,7 @@ impl<'f> Executor<'f> {
             barrier: None,
             has_failed: false,
             group_has_failed: false,
+            last_test_failed: false,
         }
     }
 
@@ -214,7 +218,10 @@ impl<'f> Executor<'f> {
             };
             self.actions(step, &step.actions, &mut result);
 
-            if result.status == StepStatus::Skipped && result.steps.is_empty() {
+            if step.actions.is_empty() {
+                result.reason = Doubt::NoCommand.reason().to_owned();
+                result.doubt = Some(Doubt::NoCommand);
+            } else if result.status == StepStatus::Skipped && result.steps.is_empty() {
                 result.status = StepStatus::Passed;
             }
 
@@ -231,7 +238,7 @@ impl<'f> Executor<'f> {
 
         self.publish_status(step, &result);
         if step.is_negative {
-            Self::negate(&mut result);
+            result.negate();
         }
 
         result.duration = started.elapsed();
@@ -244,24 +251,6 @@ impl<'f> Executor<'f> {
             (self.run.on_event)(RunEvent::Ended(&path, &result));
         }
         result
-    }
-
-    /// Applies `negative: true`: a failure becomes a pass, and a pass a failure.
-    fn negate(result: &mut StepResult) {
-        // Its findings are expected.
-        result.causes = Causes::default();
-        match result.status {
-            StepStatus::Passed => {
-                result.escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail")
-            }
-            StepStatus::Failed | StepStatus::TimedOut => {
-                (result.status, result.reason) = (StepStatus::Passed, String::new());
-                // Expected failures are not reported.
-                result.steps.clear();
-            }
-            // A step that could not run is not an expected failure.
-            _ => {}
-        }
     }
 
     /// Renders and parses a timeout or delay.
@@ -300,12 +289,16 @@ impl<'f> Executor<'f> {
                 continue;
             }
             if let Action::Services(services) = action {
+                result.has_started = true;
                 return self.with_services(services, step, &actions[at + 1..], result);
             }
             let before = result.status;
             match self.action(step, action, result) {
                 Ok(()) => result.escalate(StepStatus::Passed, ""),
                 Err(error) => result.abort(error),
+            }
+            if matches!(action, Action::Run(_) | Action::Execute(_) | Action::Parallel(_)) {
+                self.last_test_failed = result.status.is_failure();
             }
             if result.status > before && result.status.is_failure() {
                 self.fail();
@@ -330,7 +323,7 @@ impl<'f> Executor<'f> {
                 result.inherit(&inner);
                 result.steps.extend(inner.steps);
             }
-            Action::Artifacts(artifacts) => result.causes.failed_tests = self.save_artifacts(artifacts)?,
+            Action::Artifacts(artifacts) => self.save_artifacts(artifacts, result)?,
             Action::Services(_) => {}
         }
         Ok(())
@@ -361,14 +354,9 @@ impl<'f> Executor<'f> {
         }
 
         let last_lines = Mutex::new(VecDeque::new());
-        let reported = Mutex::new(BTreeSet::new());
+        let messages = Mutex::new(Messages::default());
         let on_line = |line: &str| {
-            if let Some(message) = missing_command(line) {
-                let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
-                if reported.len() < MESSAGES_MAX {
-                    reported.insert(message);
-                }
-            }
+            messages.lock().unwrap_or_else(PoisonError::into_inner).add(line);
 
             let mut last_lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
             let line = crate::color::masked_after(last_lines.back().map_or("", String::as_str), line);
@@ -380,33 +368,20 @@ impl<'f> Executor<'f> {
             last_lines.push_back(redact::printable(&line).into_owned());
         };
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
-
-        // The message may be quoted from a log, so it counts only together with the exit code or the script.
-        let mut missing = BTreeSet::new();
-        for message in reported.into_inner().unwrap_or_else(PoisonError::into_inner) {
-            if outcome == ExitOutcome::Exited(NOT_FOUND) || message.is_caused_by(&task) {
-                missing.insert(message.program);
-            } else {
-                let program = message.program;
-                result.notes.push(format!(
-                    "the output says that the command {program} was not found, but the step's script does not call it"
-                ));
-                result.unverified_commands =
-                    Some("its output says that a command was not found, but may quote a log");
-            }
-        }
+        result.has_started = true;
         result.log = last_lines.into_inner().unwrap_or_else(PoisonError::into_inner).into();
 
         let outputs = self.sandbox.files().outputs();
-        self.read_outputs(step, outputs.as_deref().unwrap_or_default(), &mut missing, result);
+        let files = outputs.as_deref().unwrap_or_default();
+        let messages = messages.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let mut missing = messages.judge(&task, &outcome, inspection::found_all_commands(files), result);
+        self.read_outputs(step, files, &mut missing, result);
 
-        if !is_seaworthy
-            && matches!(outcome, ExitOutcome::Exited(_))
-            && missing.is_empty()
-            && result.unverified_commands.is_none()
-        {
-            result.unverified_commands =
-                inspection::reason_for_doubt(&task, outputs.as_deref().unwrap_or_default());
+        if outcome == ExitOutcome::Exited(0) {
+            result.add_doubt(result.causes.doubt());
+        }
+        if !is_seaworthy {
+            result.add_doubt(inspection::doubt(&task, files, &outcome));
         }
 
         // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
@@ -418,7 +393,8 @@ impl<'f> Executor<'f> {
         };
 
         // A missing command aborts the step even if the script ignored the error.
-        let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
+        let has_ended = matches!(outcome, ExitOutcome::Exited(_) | ExitOutcome::MissingPrograms(_));
+        let nothing_is_missing = missing.is_empty() || !has_ended;
         result.end(if nothing_is_missing {
             outcome
         } else {

@@ -2,14 +2,15 @@
 exec </dev/null >/dev/null 2>&1
 
 check_file() {
-    [ -f "$1" ] && [ -x "$1" ] || return 0
+    [ -f "$1" ] || return 0
     line=
-    read -r line <"$1"
+    # A shell reads one byte at a time, so the first line of a large data file could take minutes.
+    if [ -x "$1" ]; then read -r line <"$1"; else line=$(head -c 200 "$1" | head -n 1); fi
     case "$line " in
         '#!'*sh[[:space:]]*) exit ;;
         '#!'* | ?ELF*) ;;
-        # A shell runs any other file as a script.
-        *) exit ;;
+        # A shell runs any other executable file as a script.
+        *) [ ! -x "$1" ] || exit ;;
     esac
 }
 
@@ -25,5 +26,10 @@ check_command() {
 
 check_argument() {
     if command -v "$1"; then check_file "$(command -v "$1")"; fi
+    check_file "$1"
+
+    for file in "$1"/*; do
+        if [ -x "$file" ]; then check_file "$file"; fi
+    done
 }
 

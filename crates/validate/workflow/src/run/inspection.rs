@@ -3,7 +3,9 @@
 //! A script file has its own shell, and may discard that shell's errors. Its name does not tell it from a compiled
 //! program, so the step's commands are looked up in its container. Whatever cannot be looked up is not verified.
 
-use super::ContainerTask;
+use super::doubt::Doubt;
+use super::shell::NO_HANDLER_OUTPUT;
+use super::{ContainerTask, ExitOutcome};
 use regex::{Captures, Regex};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -17,8 +19,8 @@ const SHELLS: [&str; 6] = ["sh", "ash", "bash", "dash", "ksh", "zsh"];
 /// The reserved words that a command can follow.
 const KEYWORDS: [&str; 9] = ["!", "{", "if", "then", "elif", "else", "while", "until", "do"];
 /// These take a command as an argument. They come from POSIX, Bash, coreutils, util-linux and sudo.
-const LAUNCHERS: &str = ". alias builtin case chroot command coproc env eval exec flock function nice nohup setsid source stdbuf su sudo \
-    time timeout trap xargs";
+const LAUNCHERS: &str = ". alias builtin case chroot command coproc env eval exec find flock function make nice nohup setsid source \
+    stdbuf su sudo time timeout trap xargs";
 
 /// Matches an escape, a string, a comment, an expansion or the redirection of a file descriptor.
 static TEXT: LazyLock<Regex> = LazyLock::new(|| {
@@ -71,18 +73,60 @@ pub(super) fn script(task: &ContainerTask) -> Option<String> {
     (script.len() <= SCRIPT_BYTES_MAX).then_some(script)
 }
 
-/// Returns why a missing command could have gone unnoticed, given the outputs of the step.
-pub(super) fn reason_for_doubt(task: &ContainerTask, outputs: &[(String, Vec<u8>)]) -> Option<&'static str> {
-    let has_output = |name: &str| outputs.iter().any(|(key, _)| key == name);
-    if !has_output(NO_SCRIPTS_OUTPUT) {
-        return Some("it may run a script file, which can hide a missing command");
+/// Returns whether the lookup succeeded, given the outputs of the step.
+pub(super) fn found_all_commands(outputs: &[(String, Vec<u8>)]) -> bool {
+    outputs.iter().any(|(key, _)| key == NO_SCRIPTS_OUTPUT)
+}
+
+/// Returns why the exit code of a step may not tell what its commands did.
+pub(super) fn doubt(
+    task: &ContainerTask,
+    outputs: &[(String, Vec<u8>)],
+    outcome: &ExitOutcome,
+) -> Option<Doubt> {
+    if !found_all_commands(outputs) {
+        return Some(Doubt::ScriptFile);
     }
 
-    let has_handler = task.shell.is_some() && !has_output(super::shell::NO_HANDLER_OUTPUT);
-    let redirects_stderr =
-        own_script(task).is_some_and(|script| script.contains("2>") || script.contains("&>"));
-    (redirects_stderr && !has_handler)
-        .then_some("it redirects stderr, where its shell reports a missing command")
+    let script = own_script(task)?;
+    let has_handler = task.shell.is_some() && outputs.iter().all(|(key, _)| key != NO_HANDLER_OUTPUT);
+    if !has_handler && (script.contains("2>") || script.contains("&>")) {
+        return Some(Doubt::RedirectedStderr);
+    }
+
+    let code = without_text(script);
+    if code.trim().is_empty() {
+        return Some(Doubt::NoCommand);
+    }
+    (*outcome == ExitOutcome::Exited(0) && has_unchecked_pipe(&code)).then_some(Doubt::Pipe)
+}
+
+/// Returns whether a pipeline can succeed although a command before its last one fails.
+fn has_unchecked_pipe(code: &str) -> bool {
+    static PIPEFAIL: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\bset\s+(-\w+\s+)*-\w*o\s+pipefail\b").expect("a valid pattern"));
+    static PIPE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\|&?\s*").expect("a valid pattern"));
+
+    let checked_from = PIPEFAIL.find(code).filter(|_| !code.contains("+o pipefail"));
+    let unchecked = &code[..checked_from.map_or(code.len(), |found| found.start())];
+    let unchecked = unchecked.replace("||", ";");
+
+    for pipeline in PIPE.replace_all(&unchecked, "|").split(['\n', ';', '&']) {
+        let commands: Vec<Vec<&str>> =
+            pipeline.split('|').map(|command| command.split_whitespace().collect()).collect();
+        let is_harmless = match commands.as_slice() {
+            [] | [_] => true,
+            [source, _] if matches!(source.first(), Some(&("echo" | "printf"))) => true,
+            // A search fails on empty input, unless a keyword such as `!` or `if` takes its result.
+            [source, .., last] => {
+                last.first() == Some(&"grep") && source.first().is_some_and(|word| !KEYWORDS.contains(word))
+            }
+        };
+        if !is_harmless {
+            return true;
+        }
+    }
+    false
 }
 
 fn argv(task: &ContainerTask) -> Vec<&str> {

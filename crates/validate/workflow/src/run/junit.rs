@@ -1,5 +1,6 @@
 //! Summaries of JUnit XML reports.
 
+use super::doubt::Doubt;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
 
@@ -14,6 +15,8 @@ pub struct JunitSummary {
     /// The first line of the message of each failed test, which may be empty.
     pub messages: Vec<String>,
     pub skipped: usize,
+    /// Whether the file ends early or has a syntax error, so that the counts cover only its start.
+    pub is_damaged: bool,
 }
 
 impl JunitSummary {
@@ -23,8 +26,18 @@ impl JunitSummary {
         let mut tests = Self { name: name.to_owned(), ..Self::default() };
         let mut case = String::new();
         let mut is_report = false;
+        let mut depth = 0;
         loop {
-            match reader.read_event().ok()? {
+            let event = reader.read_event();
+            match event {
+                Ok(Event::Start(_)) => depth += 1,
+                Ok(Event::End(_)) => depth -= 1,
+                Ok(Event::Eof) => tests.is_damaged = depth > 0,
+                Err(_) => tests.is_damaged = true,
+                Ok(_) => {}
+            }
+
+            match event.unwrap_or(Event::Eof) {
                 Event::Start(tag) | Event::Empty(tag) => match tag.local_name().as_ref() {
                     b"testsuites" | b"testsuite" => is_report = true,
                     _ if !is_report => return None,
@@ -44,6 +57,19 @@ impl JunitSummary {
                 _ => {}
             }
         }
+    }
+
+    /// Returns why the reports of a step that succeeded do not show passed tests.
+    pub(super) fn doubt(reports: &[Self]) -> Option<Doubt> {
+        if reports.iter().any(|report| !report.failed.is_empty()) {
+            return Some(Doubt::FailedTests);
+        }
+        if reports.iter().any(|report| report.is_damaged) {
+            return Some(Doubt::DamagedTests);
+        }
+
+        let has_run_tests = reports.iter().any(|report| report.total > report.skipped);
+        (!reports.is_empty() && !has_run_tests).then_some(Doubt::NoTests)
     }
 
     /// Returns the name and message of each failed test.

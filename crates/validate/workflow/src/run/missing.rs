@@ -1,26 +1,74 @@
 //! Tells a command that a step lacks from a "not found" message that the step only quotes.
 
-use super::ContainerTask;
+use super::doubt::Doubt;
+use super::result::StepResult;
+use super::{ContainerTask, ExitOutcome};
 use regex::Regex;
+use std::collections::BTreeSet;
 
 /// The exit code of a shell whose last command was not found.
-pub(super) const NOT_FOUND: i32 = 127;
+const NOT_FOUND: i32 = 127;
 /// How many "not found" messages are kept per step.
-pub(super) const MESSAGES_MAX: usize = 100;
+const MESSAGES_MAX: usize = 100;
 /// Matches the name or path of a shell.
 const SHELL: &str = r"(\S*/)?(ba|da|a)?sh";
 
+/// What the output of a step says about things that were not found.
+#[derive(Default)]
+pub(super) struct Messages {
+    of_shells: BTreeSet<NotFound>,
+    /// Other programs than shells print the text of `ENOENT` for a missing command, as they do for any file.
+    mentions_missing_file: bool,
+}
+
+impl Messages {
+    pub(super) fn add(&mut self, line: &str) {
+        // Go starts the text with a lowercase letter, and has its own for a search in PATH.
+        self.mentions_missing_file |=
+            line.contains("o such file or directory") || line.contains("executable file not found");
+
+        if self.of_shells.len() < MESSAGES_MAX {
+            self.of_shells.extend(missing_command(line));
+        }
+    }
+
+    /// Returns the commands that the step lacks. Any other message may be quoted from a log, and only raises a doubt.
+    pub(super) fn judge(
+        self,
+        task: &ContainerTask,
+        outcome: &ExitOutcome,
+        has_own_commands: bool,
+        result: &mut StepResult,
+    ) -> BTreeSet<String> {
+        let is_confirmed = *outcome == ExitOutcome::Exited(NOT_FOUND);
+
+        let mut missing = BTreeSet::new();
+        for message in self.of_shells {
+            if is_confirmed || !has_own_commands && message.is_caused_by(task) {
+                missing.insert(message.program);
+            } else {
+                let program = message.program;
+                result.notes.push(format!("the output says that the command {program} was not found"));
+                result.add_doubt(Some(Doubt::NotFoundMessage));
+            }
+        }
+
+        result.add_doubt(self.mentions_missing_file.then_some(Doubt::NotFoundMessage));
+        missing
+    }
+}
+
 /// A shell's "not found" message.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct NotFound {
-    pub program: String,
+struct NotFound {
+    program: String,
     /// The name of the script file that called it, without its directory.
     script: Option<String>,
 }
 
 impl NotFound {
     /// Returns whether the task calls the program, or runs the script file that did.
-    pub(super) fn is_caused_by(&self, task: &ContainerTask) -> bool {
+    fn is_caused_by(&self, task: &ContainerTask) -> bool {
         let is_run = |file: &str| {
             // The name may follow `sh -e ` or `. `, and a directory.
             let command = format!(r"(({SHELL}|\.)\s+(-[eux]+\s+)*)?(\S*/)?{}", regex::escape(file));
@@ -30,7 +78,7 @@ impl NotFound {
     }
 }
 
-pub(super) fn missing_command(line: &str) -> Option<NotFound> {
+fn missing_command(line: &str) -> Option<NotFound> {
     let (shell, message) = line.split_once(": ")?;
     let file = shell.rsplit('/').next()?;
     let is_shell = ["sh", "bash", "dash", "ash"].contains(&file);

@@ -1,6 +1,7 @@
 //! The results of steps and workflows, and their conversion to a report.
 
 use super::cause::Causes;
+use super::doubt::Doubt;
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use crate::codes;
@@ -16,6 +17,9 @@ const FAILED_TESTS_MAX: usize = 50;
 
 /// The reason shown for workers that `failFast` canceled.
 const FAILED_FAST: &str = "another parallel worker failed (failFast)";
+
+/// The exit codes of Bash and BusyBox for a syntax error, a file that cannot be run and a missing command.
+const MISUSE_CODES: [i32; 3] = [2, 126, 127];
 
 /// The status of a finished step, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,8 +67,10 @@ pub struct StepResult {
     pub causes: Causes,
     /// Remarks that do not affect the status.
     pub notes: Vec<String>,
-    /// Why it is unknown whether all of its commands exist.
-    pub unverified_commands: Option<&'static str>,
+    /// The first reason why a pass proves nothing.
+    pub doubt: Option<Doubt>,
+    /// Whether it started a command or a service.
+    pub has_started: bool,
     /// Whether a failure is only a warning.
     pub is_optional: bool,
     /// The results of nested steps.
@@ -89,6 +95,53 @@ impl StepResult {
             self.escalate(nested.status, nested.reason.clone());
             self.is_failed_fast = nested.is_failed_fast;
         }
+    }
+
+    pub(super) fn add_doubt(&mut self, doubt: Option<Doubt>) {
+        self.doubt = self.doubt.or(doubt);
+    }
+
+    /// Applies `negative: true`: a failure becomes a pass, and a pass a failure.
+    pub(super) fn negate(&mut self) {
+        match self.status {
+            StepStatus::Passed => {
+                self.escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail")
+            }
+            StepStatus::Failed | StepStatus::TimedOut => {
+                let steps = self.with_nested();
+                let has_started = steps.iter().any(|step| step.has_started);
+                let doubt = steps.iter().find_map(|step| step.doubt_as_expected_failure());
+
+                (self.status, self.reason) = (StepStatus::Passed, String::new());
+                (self.has_started, self.doubt) = (has_started, doubt);
+                // Expected failures are not reported.
+                self.steps.clear();
+            }
+            // A step that could not run is not an expected failure.
+            _ => {}
+        }
+
+        // Its findings are expected.
+        self.causes = Causes::default();
+    }
+
+    fn doubt_as_expected_failure(&self) -> Option<Doubt> {
+        if self.status == StepStatus::TimedOut {
+            return Some(Doubt::NegativeTimeout);
+        }
+
+        let is_misuse = self.exit_code.is_some_and(|code| MISUSE_CODES.contains(&code));
+        if self.status == StepStatus::Failed && (is_misuse || self.causes.could_not_check()) {
+            return Some(Doubt::NegativeMisuse);
+        }
+        self.doubt
+    }
+
+    /// Returns this step and all steps inside it.
+    fn with_nested(&self) -> Vec<&Self> {
+        let mut steps = vec![self];
+        steps.extend(self.steps.iter().flat_map(Self::with_nested));
+        steps
     }
 
     /// Records that the step could not run.
@@ -161,6 +214,14 @@ impl WorkflowResult {
         );
         chapter.headline = format!("{}, {:.1}s", parts.join(", "), self.root.duration.as_secs_f64());
 
+        let has_started = self.root.with_nested().iter().any(|step| step.has_started);
+        if self.root.status == StepStatus::Passed && !has_started {
+            let subject = format!("the result of workflow {}", self.name);
+            chapter
+                .gaps
+                .push(Gap::new(GapKind::NotVerified, subject, "it ran no command").about(object.clone()));
+        }
+
         for uri in &self.unverified_repositories {
             let title = format!("{uri} was cloned without verifying the SSH host key");
             let finding = Finding::new(codes::GIT_HOST_KEY_UNVERIFIED, Outcome::Warn, object.clone(), title)
@@ -219,7 +280,7 @@ fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mu
     {
         failed.causes.failed_tests.clone_from(&step.causes.failed_tests);
     }
-    if !is_group || step.unverified_commands.is_some() && !step.status.is_failure() {
+    if !is_group || step.doubt.is_some() && !step.status.is_failure() {
         let label = if name.is_empty() { "workflow".to_owned() } else { name };
         rows.push(Row { label, step, is_optional, causes: step.causes.clone() });
     }
@@ -230,9 +291,9 @@ impl Row<'_> {
         let Self { label, step, is_optional, causes } = self;
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
         check.notes = step.notes.iter().cloned().map(Into::into).collect();
-        if let Some(reason) = step.unverified_commands {
-            let subject = format!("the commands of step {label}");
-            check.gaps.push(Gap::new(GapKind::NotVerified, subject, reason).about(object.clone()));
+        if let Some(doubt) = step.doubt.filter(|_| !step.status.is_failure()) {
+            let subject = format!("the result of step {label}");
+            check.gaps.push(Gap::new(GapKind::NotVerified, subject, doubt.reason()).about(object.clone()));
         }
 
         let reason = || format!("{}{}", step.reason, causes.summary(&step.log));
