@@ -112,7 +112,7 @@ fn a_script_file_is_not_verified_however_it_is_called() {
   - {name: verified-text, shell: "echo 'a; smoke' \"b | smoke\" \\\n smoke 2>&1 # ; smoke"}
   - {name: verified-loop, shell: 'for a in 1 2; do if [ "$(/bin/date)" ]; then b=$((a + 1)); fi; done'}
   - {name: verified-command, run: {command: [ls, /data]}}
-  - {name: verified-inline, run: {command: [sh, -c, 'ls; date']}}
+  - {name: verified-inline, run: {command: [sh, -ec, 'ls; date']}}
 "##;
     expect_gaps_for_hidden_steps(spec);
 }
@@ -127,6 +127,7 @@ fn expect_gaps_for_hidden_steps(spec: &str) {
         let has_gap = coverage.contains(&format!("the result of step {name}\""));
         assert_eq!(has_gap, name.starts_with("hidden"), "{name}: {coverage}");
     }
+    assert!(report["chapters"][0]["prose"][0].to_string().contains(", because "), "{report}");
     assert_eq!(report["verdict"]["result"], "nothing_wrong", "{report}");
 }
 
@@ -144,9 +145,10 @@ fn an_exit_code_that_can_hide_a_failure_is_not_verified() {
   - {name: verified-search, shell: 'date | cat | grep -q :'}
   - {name: verified-input, shell: 'echo "a|b" | cat || true'}
   - {name: hidden-pipe, shell: 'false | cat'}
-  - {name: hidden-pipe-on-two-lines, shell: "false |\n  cat"}
-  - {name: hidden-late-pipefail, shell: 'false | cat; set -o pipefail'}
-  - {name: hidden-inverted-search, shell: '! false | grep error'}
+  - {name: hidden-without-set-e, run: {command: [sh, -c, 'echo start; false; echo end']}}
+  - {name: hidden-list, shell: "false && echo ok\necho end"}
+  - {name: hidden-shell-error, shell: 'if [ null -gt 0 ]; then exit 1; fi'}
+  - {name: hidden-no-workers, parallel: {count: 0, shell: 'false'}}
   - {name: hidden-not-found, shell: 'ionice no-such-tool || true'}
   - {name: hidden-empty-script, shell: '# later'}
   - {name: hidden-no-command, container: {command: ["false"]}}
@@ -173,6 +175,7 @@ fn a_step_is_no_more_verified_than_its_junit_reports_and_seaworthy_commands() {
     - {path: passed.xml, content: '<testsuite><testcase name="a"/></testsuite>'}
     - {path: failed.xml, content: '<testsuite><testcase name="a"><failure/></testcase></testsuite>'}
     - {path: skipped.xml, content: '<testsuite><testcase name="a"><skipped/></testcase></testsuite>'}
+    - {path: empty.xml, content: ' '}
     - {path: cut.xml, content: '<testsuite><testcase name="a"/>'}
     - path: inner.yaml
       content: |
@@ -184,6 +187,10 @@ fn a_step_is_no_more_verified_than_its_junit_reports_and_seaworthy_commands() {
   - {name: hidden-failed, shell: 'true', artifacts: {paths: [failed.xml]}}
   - {name: hidden-skipped, shell: 'true', artifacts: {paths: [skipped.xml]}}
   - {name: hidden-cut, shell: 'true', artifacts: {paths: [cut.xml]}}
+  - {name: hidden-empty, shell: 'true', artifacts: {paths: [empty.xml, passed.xml]}}
+  - {name: hidden-absent, shell: 'true', artifacts: {paths: ['out/*.xml']}}
+  - {name: hidden-compressed, shell: 'true', artifacts: {paths: [failed.xml], compress: {name: all}}}
+  - {name: verified-no-screenshots, shell: 'true', artifacts: {paths: ['*.png']}}
   - {name: verified-seaworthy, shell: seaworthy workflow lint inner.yaml}
   - {name: hidden-ignored, shell: 'seaworthy workflow lint absent.yaml >/dev/null 2>&1 || true'}
   - {name: hidden-partial, run: {command: [seaworthy, workflow, run, inner.yaml]}}
@@ -205,6 +212,8 @@ fn a_workflow_that_runs_no_command_is_not_proven() {
 
     assert_eq!(result("  steps: []"), "could_not_look");
     assert_eq!(result("  steps: [{name: it, container: {command: ['false']}}]"), "could_not_look");
+    assert_eq!(result("  steps: [{optional: true, shell: 'false'}]"), "nothing_wrong");
+    assert_eq!(result("  steps: [{run: {command: [sh, -c], args: [echo, 'a; false']}}]"), "nothing_wrong");
     assert_eq!(result(&with_condition("false")), "nothing_wrong");
     assert_eq!(result(&with_condition("true")), "proven");
 }

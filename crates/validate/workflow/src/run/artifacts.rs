@@ -9,7 +9,8 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use object::Value;
 use std::fs;
-use std::io::Write;
+use std::io::{Read, Write};
+use std::path::Path;
 use std::sync::PoisonError;
 
 /// A tar archive without entries: two blocks of zeros.
@@ -72,28 +73,40 @@ impl Executor<'_> {
                 entry.unpack_in(&destination).map_err(io_error)?;
             }
         }
+        let reports = read_reports(&packed, &self.directory).map_err(io_error)?;
         fs::remove_file(&packed).map_err(io_error)?;
 
-        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
-        let earlier_reports = saved.reports.len();
-        for name in files {
-            let relative_path = format!("{}/{name}", self.directory);
-            let path = destination.join(&name);
-            let is_small = |metadata: fs::Metadata| metadata.is_file() && metadata.len() <= REPORT_BYTES_MAX;
-            let is_small = fs::symlink_metadata(&path).is_ok_and(is_small);
-            if path.extension().is_some_and(|extension| extension == "xml") && is_small {
-                saved.reports.extend(
-                    fs::read_to_string(&path).ok().and_then(|text| JunitSummary::read(&relative_path, &text)),
-                );
-            }
-            saved.files.push(relative_path);
-        }
-
-        let reports = &saved.reports[earlier_reports..];
         result.causes.failed_tests = reports.iter().flat_map(JunitSummary::failures).collect();
         if !self.last_test_failed {
-            result.add_doubt(JunitSummary::doubt(reports));
+            let lacks_report = files.is_empty() && patterns.iter().any(|pattern| is_xml(Path::new(pattern)));
+            result.add_doubt(JunitSummary::doubt(&reports, lacks_report));
         }
+
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        saved.files.extend(files.iter().map(|name| format!("{}/{name}", self.directory)));
+        saved.reports.extend(reports);
         Ok(())
     }
+}
+
+/// Returns the JUnit reports in a tar archive, with `directory` before their names.
+fn read_reports(packed: &Path, directory: &str) -> std::io::Result<Vec<JunitSummary>> {
+    let mut reports = Vec::new();
+    for entry in tar::Archive::new(fs::File::open(packed)?).entries_with_seek()? {
+        let mut entry = entry?;
+        let path = entry.path()?.into_owned();
+        if !is_xml(&path) || !entry.header().entry_type().is_file() || entry.size() > REPORT_BYTES_MAX {
+            continue;
+        }
+
+        let mut content = Vec::new();
+        entry.read_to_end(&mut content)?;
+        let name = format!("{directory}/{}", path.display());
+        reports.extend(JunitSummary::read(&name, &String::from_utf8_lossy(&content)));
+    }
+    Ok(reports)
+}
+
+fn is_xml(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "xml")
 }

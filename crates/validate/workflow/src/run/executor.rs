@@ -368,7 +368,7 @@ impl<'f> Executor<'f> {
             last_lines.push_back(redact::printable(&line).into_owned());
         };
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
-        result.has_started = true;
+        result.has_started |= !inspection::only_prints(&task);
         result.log = last_lines.into_inner().unwrap_or_else(PoisonError::into_inner).into();
 
         let outputs = self.sandbox.files().outputs();

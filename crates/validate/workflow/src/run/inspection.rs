@@ -4,6 +4,7 @@
 //! program, so the step's commands are looked up in its container. Whatever cannot be looked up is not verified.
 
 use super::doubt::Doubt;
+use super::exit_codes::{self, KEYWORDS};
 use super::shell::NO_HANDLER_OUTPUT;
 use super::{ContainerTask, ExitOutcome};
 use regex::{Captures, Regex};
@@ -16,8 +17,6 @@ pub(super) const NO_SCRIPTS_OUTPUT: &str = ".no-scripts";
 const SCRIPT_BYTES_MAX: usize = 32 << 10;
 
 const SHELLS: [&str; 6] = ["sh", "ash", "bash", "dash", "ksh", "zsh"];
-/// The reserved words that a command can follow.
-const KEYWORDS: [&str; 9] = ["!", "{", "if", "then", "elif", "else", "while", "until", "do"];
 /// These take a command as an argument. They come from POSIX, Bash, coreutils, util-linux and sudo.
 const LAUNCHERS: &str = ". alias builtin case chroot command coproc env eval exec find flock function make nice nohup setsid source \
     stdbuf su sudo time timeout trap xargs";
@@ -98,35 +97,17 @@ pub(super) fn doubt(
     if code.trim().is_empty() {
         return Some(Doubt::NoCommand);
     }
-    (*outcome == ExitOutcome::Exited(0) && has_unchecked_pipe(&code)).then_some(Doubt::Pipe)
+    if *outcome != ExitOutcome::Exited(0) {
+        return None;
+    }
+
+    let stops_on_error = task.shell.is_some() || argv(task).get(1) == Some(&"-ec");
+    exit_codes::lost_failure(&code, stops_on_error)
 }
 
-/// Returns whether a pipeline can succeed although a command before its last one fails.
-fn has_unchecked_pipe(code: &str) -> bool {
-    static PIPEFAIL: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"\bset\s+(-\w+\s+)*-\w*o\s+pipefail\b").expect("a valid pattern"));
-    static PIPE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\|&?\s*").expect("a valid pattern"));
-
-    let checked_from = PIPEFAIL.find(code).filter(|_| !code.contains("+o pipefail"));
-    let unchecked = &code[..checked_from.map_or(code.len(), |found| found.start())];
-    let unchecked = unchecked.replace("||", ";");
-
-    for pipeline in PIPE.replace_all(&unchecked, "|").split(['\n', ';', '&']) {
-        let commands: Vec<Vec<&str>> =
-            pipeline.split('|').map(|command| command.split_whitespace().collect()).collect();
-        let is_harmless = match commands.as_slice() {
-            [] | [_] => true,
-            [source, _] if matches!(source.first(), Some(&("echo" | "printf"))) => true,
-            // A search fails on empty input, unless a keyword such as `!` or `if` takes its result.
-            [source, .., last] => {
-                last.first() == Some(&"grep") && source.first().is_some_and(|word| !KEYWORDS.contains(word))
-            }
-        };
-        if !is_harmless {
-            return true;
-        }
-    }
-    false
+/// Returns whether a task has a script that cannot test anything.
+pub(super) fn only_prints(task: &ContainerTask) -> bool {
+    own_script(task).is_some_and(|script| exit_codes::only_prints(&without_text(script)))
 }
 
 fn argv(task: &ContainerTask) -> Vec<&str> {
@@ -203,7 +184,7 @@ fn is_literal(word: &str) -> bool {
     word.chars().all(|c| c.is_ascii_alphanumeric() || "_-+./:".contains(c))
 }
 
-fn is_shell(word: &str) -> bool {
+pub(super) fn is_shell(word: &str) -> bool {
     SHELLS.contains(&file_name(word))
 }
 

@@ -25,14 +25,15 @@ impl JunitSummary {
         let mut reader = Reader::from_str(text);
         let mut tests = Self { name: name.to_owned(), ..Self::default() };
         let mut case = String::new();
-        let mut is_report = false;
+        // A test that crashes can leave an empty file.
+        let mut is_report = text.trim().is_empty();
         let mut depth = 0;
         loop {
             let event = reader.read_event();
             match event {
                 Ok(Event::Start(_)) => depth += 1,
                 Ok(Event::End(_)) => depth -= 1,
-                Ok(Event::Eof) => tests.is_damaged = depth > 0,
+                Ok(Event::Eof) => tests.is_damaged = depth > 0 || text.trim().is_empty(),
                 Err(_) => tests.is_damaged = true,
                 Ok(_) => {}
             }
@@ -59,8 +60,8 @@ impl JunitSummary {
         }
     }
 
-    /// Returns why the reports of a step that succeeded do not show passed tests.
-    pub(super) fn doubt(reports: &[Self]) -> Option<Doubt> {
+    /// Returns why the reports of a step that succeeded do not show passed tests. With `is_expected`, there must be one.
+    pub(super) fn doubt(reports: &[Self], is_expected: bool) -> Option<Doubt> {
         if reports.iter().any(|report| !report.failed.is_empty()) {
             return Some(Doubt::FailedTests);
         }
@@ -69,7 +70,7 @@ impl JunitSummary {
         }
 
         let has_run_tests = reports.iter().any(|report| report.total > report.skipped);
-        (!reports.is_empty() && !has_run_tests).then_some(Doubt::NoTests)
+        ((is_expected || !reports.is_empty()) && !has_run_tests).then_some(Doubt::NoTests)
     }
 
     /// Returns the name and message of each failed test.

@@ -1,6 +1,7 @@
 //! Tells a command that a step lacks from a "not found" message that the step only quotes.
 
 use super::doubt::Doubt;
+use super::inspection::is_shell;
 use super::result::StepResult;
 use super::{ContainerTask, ExitOutcome};
 use regex::Regex;
@@ -19,6 +20,8 @@ pub(super) struct Messages {
     of_shells: BTreeSet<NotFound>,
     /// Other programs than shells print the text of `ENOENT` for a missing command, as they do for any file.
     mentions_missing_file: bool,
+    /// Whether a shell complained about anything, such as a comparison of text as a number.
+    has_shell_error: bool,
 }
 
 impl Messages {
@@ -26,6 +29,8 @@ impl Messages {
         // Go starts the text with a lowercase letter, and has its own for a search in PATH.
         self.mentions_missing_file |=
             line.contains("o such file or directory") || line.contains("executable file not found");
+
+        self.has_shell_error |= line.split_once(": ").is_some_and(|(program, _)| is_shell(program));
 
         if self.of_shells.len() < MESSAGES_MAX {
             self.of_shells.extend(missing_command(line));
@@ -54,6 +59,7 @@ impl Messages {
         }
 
         result.add_doubt(self.mentions_missing_file.then_some(Doubt::NotFoundMessage));
+        result.add_doubt(self.has_shell_error.then_some(Doubt::ShellError));
         missing
     }
 }
@@ -81,7 +87,7 @@ impl NotFound {
 fn missing_command(line: &str) -> Option<NotFound> {
     let (shell, message) = line.split_once(": ")?;
     let file = shell.rsplit('/').next()?;
-    let is_shell = ["sh", "bash", "dash", "ash"].contains(&file);
+    let is_shell = is_shell(shell);
 
     // A shell that reads a file starts with the name of that file and a line number.
     let (position, _) = message.split_once(": ")?;

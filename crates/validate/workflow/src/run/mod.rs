@@ -16,6 +16,7 @@ mod directories;
 mod doubt;
 mod error;
 mod executor;
+mod exit_codes;
 mod git;
 mod inspection;
 mod junit;

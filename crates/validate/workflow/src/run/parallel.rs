@@ -1,5 +1,6 @@
 //! The `parallel` and `execute` steps, which run workers or other workflows concurrently.
 
+use super::doubt::Doubt;
 use super::error::StepError;
 use super::executor::Executor;
 use super::matrix::instances;
@@ -59,6 +60,7 @@ impl Executor<'_> {
         let scope =
             super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let instances = instances(parallel, &scope)?;
+        result.add_doubt(instances.is_empty().then_some(Doubt::NoInstances));
 
         let cancel = self.cancel.child(CancelReason::FailedFast, None);
         let fails_fast = parallel["failFast"].bool();
@@ -193,6 +195,8 @@ impl Executor<'_> {
                 }
             }
         }
+
+        result.add_doubt(executions.is_empty().then_some(Doubt::NoInstances));
 
         let is_awaited = !execute["async"].bool();
         let run = self.run;

@@ -6,7 +6,7 @@ use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use crate::codes;
 use report::{Chapter, CheckResult, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Table, plural};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How many of a step's last log lines the report includes.
@@ -15,11 +15,14 @@ pub(crate) const LOG_LINES_MAX: usize = 20;
 /// How many failed JUnit test cases of a step the report includes.
 const FAILED_TESTS_MAX: usize = 50;
 
+/// How many steps are named for each doubt.
+const DOUBTED_STEPS_MAX: usize = 3;
+
 /// The reason shown for workers that `failFast` canceled.
 const FAILED_FAST: &str = "another parallel worker failed (failFast)";
 
-/// The exit codes of Bash and BusyBox for a syntax error, a file that cannot be run and a missing command.
-const MISUSE_CODES: [i32; 3] = [2, 126, 127];
+/// The usual exit code of a test that ran and failed. What other codes mean depends on the program.
+const TEST_FAILED: i32 = 1;
 
 /// The status of a finished step, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +72,7 @@ pub struct StepResult {
     pub notes: Vec<String>,
     /// The first reason why a pass proves nothing.
     pub doubt: Option<Doubt>,
-    /// Whether it started a command or a service.
+    /// Whether it started a service, or a command that does more than print.
     pub has_started: bool,
     /// Whether a failure is only a warning.
     pub is_optional: bool,
@@ -130,9 +133,9 @@ impl StepResult {
             return Some(Doubt::NegativeTimeout);
         }
 
-        let is_misuse = self.exit_code.is_some_and(|code| MISUSE_CODES.contains(&code));
-        if self.status == StepStatus::Failed && (is_misuse || self.causes.could_not_check()) {
-            return Some(Doubt::NegativeMisuse);
+        let has_other_code = self.exit_code.is_some_and(|code| code != 0 && code != TEST_FAILED);
+        if self.status == StepStatus::Failed && (has_other_code || self.causes.could_not_check()) {
+            return Some(Doubt::NegativeError);
         }
         self.doubt
     }
@@ -214,13 +217,7 @@ impl WorkflowResult {
         );
         chapter.headline = format!("{}, {:.1}s", parts.join(", "), self.root.duration.as_secs_f64());
 
-        let has_started = self.root.with_nested().iter().any(|step| step.has_started);
-        if self.root.status == StepStatus::Passed && !has_started {
-            let subject = format!("the result of workflow {}", self.name);
-            chapter
-                .gaps
-                .push(Gap::new(GapKind::NotVerified, subject, "it ran no command").about(object.clone()));
-        }
+        self.add_doubts(&rows, &mut chapter);
 
         for uri in &self.unverified_repositories {
             let title = format!("{uri} was cloned without verifying the SSH host key");
@@ -245,6 +242,29 @@ impl WorkflowResult {
             chapter.tables.push(table);
         }
         chapter
+    }
+
+    /// Says why steps are not verified, and adds a gap if the workflow passed without a successful test.
+    fn add_doubts(&self, rows: &[Row<'_>], chapter: &mut Chapter) {
+        let mut labels: BTreeMap<Doubt, Vec<String>> = BTreeMap::new();
+        for row in rows {
+            if let Some(doubt) = row.doubt() {
+                labels.entry(doubt).or_default().push(format!("{:?}", row.label));
+            }
+        }
+        for (doubt, labels) in labels {
+            let steps = report::abbreviate(&labels, DOUBTED_STEPS_MAX);
+            chapter.prose.push(format!("Not verified: {steps}, because {}.", doubt.reason()));
+        }
+
+        let steps = self.root.with_nested();
+        let has_tested = steps.iter().any(|step| step.has_started && step.status == StepStatus::Passed);
+        if self.root.status == StepStatus::Passed && !has_tested {
+            let reason = "no command that could test something has succeeded";
+            let gap = Gap::new(GapKind::NotVerified, format!("the result of workflow {}", self.name), reason);
+            chapter.gaps.push(gap.about(crate::workflow_ref(&self.name)));
+            chapter.prose.push(format!("The workflow is not verified, because {reason}."));
+        }
     }
 }
 
@@ -287,11 +307,15 @@ fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mu
 }
 
 impl Row<'_> {
+    fn doubt(&self) -> Option<Doubt> {
+        self.step.doubt.filter(|_| !self.step.status.is_failure())
+    }
+
     fn check(&self, object: &ObjectRef) -> CheckResult {
         let Self { label, step, is_optional, causes } = self;
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
         check.notes = step.notes.iter().cloned().map(Into::into).collect();
-        if let Some(doubt) = step.doubt.filter(|_| !step.status.is_failure()) {
+        if let Some(doubt) = self.doubt() {
             let subject = format!("the result of step {label}");
             check.gaps.push(Gap::new(GapKind::NotVerified, subject, doubt.reason()).about(object.clone()));
         }
