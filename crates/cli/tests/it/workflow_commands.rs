@@ -216,6 +216,11 @@ fn a_workflow_that_runs_no_command_is_not_proven() {
     assert_eq!(result("  steps: [{run: {command: [sh, -c], args: [echo, 'a; false']}}]"), "nothing_wrong");
     assert_eq!(result(&with_condition("false")), "nothing_wrong");
     assert_eq!(result(&with_condition("true")), "proven");
+
+    for setting in ["paused: true", "timeout: 1m"] {
+        let spec = format!("  steps: [{{parallel: {{count: 2, {setting}, steps: [{{shell: 'true'}}]}}}}]");
+        assert_eq!(result(&spec), "proven", "{setting}");
+    }
 }
 
 #[test]

@@ -175,8 +175,11 @@ impl Plan {
         ] {
             own.set_or_omit(&[field], parallel[field].clone());
         }
+
+        // These fields have no effect without an action.
+        let is_setting = |field: &str| ["optional", "retry", "timeout"].contains(&field);
         let mut spec = parallel.clone();
-        if own.entries().next().is_some() {
+        if own.entries().any(|(field, _)| !is_setting(field.as_str())) {
             spec.set(
                 &["steps"],
                 [own].into_iter().chain(parallel["steps"].items().iter().cloned()).collect::<Value>(),

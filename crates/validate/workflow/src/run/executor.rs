@@ -218,7 +218,8 @@ impl<'f> Executor<'f> {
             };
             self.actions(step, &step.actions, &mut result);
 
-            if step.actions.is_empty() {
+            // A pause has a purpose without a command, and an empty negative step fails.
+            if step.actions.is_empty() && !step.is_paused && !step.is_negative {
                 result.reason = Doubt::NoCommand.reason().to_owned();
                 result.doubt = Some(Doubt::NoCommand);
             } else if result.status == StepStatus::Skipped && result.steps.is_empty() {
