@@ -1,6 +1,8 @@
 //! The settings of HTTP probes, and the names of probes. `external/differential/http.rs` compares the requests with curl's.
 
 use crate::common::probe::{PASSWORD, ProbeLog};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use testkit::{HttpReply, HttpServer};
 
 const PROBES: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes\nprobes:\n";
@@ -43,6 +45,39 @@ fn the_status_and_the_body_decide() {
     }
     log.assert_matches("http");
     assert!(server.requests().iter().any(|request| request.target == "/up?q={job=%22%C3%BC%22}&a=%20"));
+}
+
+/// Starts a server that answers one request on each connection, and closes the connection when the next one arrives.
+fn start_closing_server() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let url = format!("http://{}", listener.local_addr().expect("an address"));
+
+    std::thread::spawn(move || {
+        for stream in listener.incoming().map_while(Result::ok) {
+            let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head: Vec<String> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
+            let status = match head.first().and_then(|line| line.split(' ').nth(1)) {
+                Some("/ok") => "200 OK",
+                Some("/to-ok") => "307 Temporary Redirect\r\nLocation: /ok",
+                Some("/to-dropped") => "307 Temporary Redirect\r\nLocation: /dropped",
+                _ => continue,
+            };
+
+            write!(&stream, "HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n").expect("the probe is waiting");
+            lines.next();
+        }
+    });
+    url
+}
+
+#[test]
+fn a_redirected_get_is_repeated_once_if_its_connection_closes() {
+    let url = start_closing_server();
+    let cli = ProbeLog::new().cli;
+
+    cli.run(["probe", &format!("{url}/to-ok")]).exits(0);
+    cli.run(["probe", &format!("{url}/to-ok"), "--method", "POST"]).exits(1);
+    cli.run(["probe", &format!("{url}/to-dropped")]).exits(1);
 }
 
 #[test]

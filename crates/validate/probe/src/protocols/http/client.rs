@@ -31,6 +31,8 @@ pub(in crate::protocols) struct HttpClient {
     address: HostPort,
     proxy: Option<Url>,
     transport: Transport,
+    /// Whether a request has been sent before.
+    is_reused: bool,
     /// Headers that are sent with every request.
     headers: HeaderMap,
     /// The timeout for further connections.
@@ -147,7 +149,7 @@ impl HttpClient {
         }
         headers.extend(target.http.headers.clone());
         let transport = dial(context, &address, proxy.as_ref()).await?;
-        Ok(Self { target, address, proxy, transport, headers, timeout })
+        Ok(Self { target, address, proxy, transport, is_reused: false, headers, timeout })
     }
 
     pub(in crate::protocols) async fn get(&mut self, path: &str) -> Result<HttpResponse, ProbeError> {
@@ -162,7 +164,7 @@ impl HttpClient {
         headers: &HeaderMap,
         body: Bytes,
     ) -> Result<HttpResponse, ProbeError> {
-        let mut response = self.exchange(&method, path, headers, &body).await?;
+        let mut response = self.exchange(&method, path, headers, &body, false).await?;
         response.decode()?;
         Ok(response)
     }
@@ -174,16 +176,23 @@ impl HttpClient {
         path: &str,
         headers: &HeaderMap,
         body: &Bytes,
+        follows_redirect: bool,
     ) -> Result<HttpResponse, ProbeError> {
-        let request = self.request(method, path, headers, body)?;
+        // A connection that closes after a response may do so while the next request is under way (RFC 9112, section 9.5).
+        // Other requests are not repeated, because a load test must count those that the server drops.
+        let may_repeat = self.is_reused && method.is_safe() && (follows_redirect || self.is_forwarded());
+        self.is_reused = true;
+
         // Servers close connections when they are idle, or after some requests.
-        if let Some(response) = self.transport.send(request).await? {
+        let request = self.request(method, path, headers, body)?;
+        if let Some(response) = self.transport.send(request, may_repeat).await? {
             return Ok(response);
         }
+
         let mut context = ProbeContext::for_known_server(&self.target, self.timeout);
         self.transport = dial(&mut context, &self.address, self.proxy.as_ref()).await?;
         let request = self.request(method, path, headers, body)?;
-        self.transport.send(request).await?.ok_or(match self.transport {
+        self.transport.send(request, false).await?.ok_or(match self.transport {
             Transport::Http1(_) => ProbeError::ConnectionClosed,
             Transport::Http2(_) => HttpError::NotHttp2.into(),
         })

@@ -65,9 +65,9 @@ impl Route {
         let mut body = target.http.body.clone();
         let mut path = path(&target);
 
-        for _ in 0..=REDIRECTS_MAX {
+        for redirects in 0..=REDIRECTS_MAX {
             let headers = self.with_cookies(headers);
-            let response = self.client().exchange(&method, &path, &headers, &body).await?;
+            let response = self.client().exchange(&method, &path, &headers, &body, redirects > 0).await?;
             let location = response
                 .headers
                 .get(LOCATION)

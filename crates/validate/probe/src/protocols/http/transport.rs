@@ -8,6 +8,7 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
 use bytes::Bytes;
+use host::http::ConnectError;
 use http::{HeaderMap, Request, Version};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Body;
@@ -50,10 +51,11 @@ impl Transport {
     }
 
     /// Sends a request, and reads the response up to the size limit. Returns `None` if the request was not sent, because
-    /// the server had closed the connection.
+    /// the server had closed the connection. With `may_repeat`, it also does if the server closes it without a response.
     pub(super) async fn send(
         &mut self,
         request: Request<Full<Bytes>>,
+        may_repeat: bool,
     ) -> Result<Option<HttpResponse>, HttpError> {
         let response = match self {
             Self::Http1(sender) => {
@@ -63,9 +65,13 @@ impl Transport {
             }
             Self::Http2(sender) => sender.send_request(request).await,
         };
-        if response.as_ref().is_err_and(hyper::Error::is_canceled) {
-            return Ok(None);
+        if let Err(error) = &response {
+            let is_closed = matches!(ConnectError::from_error(error), ConnectError::Closed);
+            if error.is_canceled() || is_closed && may_repeat {
+                return Ok(None);
+            }
         }
+
         let failed = if matches!(self, Self::Http2(_)) { HttpError::Http2 } else { HttpError::Protocol };
         let (head, mut incoming) = response.map_err(failed)?.into_parts();
         let mut body = Vec::new();
