@@ -200,6 +200,57 @@ fn a_step_is_no_more_verified_than_its_junit_reports_and_seaworthy_commands() {
 
 #[test]
 #[ignore = "needs mount namespaces"]
+fn an_unknown_program_is_verified_only_by_its_junit_report() {
+    if !can_run_steps() {
+        return;
+    }
+
+    expect_gaps_for_hidden_steps(
+        r#"
+  container: {workingDir: /data}
+  content:
+    files:
+    - {path: a.xml, content: '<testsuite><testcase name="a"/></testsuite>'}
+    - {path: b.xml, content: '<testsuite><testcase name="b"/></testsuite>'}
+    - {path: c.xml, content: '<testsuite><testcase name="c"/></testsuite>'}
+  steps:
+  - {name: hidden-interpreter, run: {command: [awk, 'BEGIN { system("no-such-tool 2>/dev/null") }']}}
+  - {name: hidden-negative, negative: true, shell: "awk 'BEGIN { exit 1 }'"}
+  - {name: hidden-curl, shell: 'curl -sS file:///dev/null'}
+  - {name: verified-curl, shell: 'curl -fsS file:///dev/null'}
+  - {name: verified-output, shell: 'curl -s file:///data/a.xml | grep -q testcase'}
+  - {name: verified-own-report, shell: "awk 'BEGIN {}'", artifacts: {paths: [a.xml]}}
+  - {name: hidden-old-report, shell: "awk 'BEGIN {}'", artifacts: {paths: [a.xml]}}
+  - {name: hidden-earlier, shell: "awk 'BEGIN {}'"}
+  - {name: verified-later-report, shell: "awk 'BEGIN {}'"}
+  - {name: verified-save, artifacts: {paths: [b.xml]}}
+  - {name: hidden-despite-report, shell: "awk 'BEGIN { exit 1 }' | cat", artifacts: {paths: [c.xml]}}
+"#,
+    );
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_skipped_step_is_not_verified_unless_it_handles_a_failure() {
+    if !can_run_steps() {
+        return;
+    }
+
+    expect_gaps_for_hidden_steps(
+        r#"
+  config: {env: {type: string, default: prod}}
+  steps:
+  - {name: verified-runs, condition: 'config.env == "prod"', shell: 'true'}
+  - {name: hidden-typo, condition: 'config.env == "production"', shell: 'false'}
+  - {name: hidden-group, condition: 'passed && config.env == ""', steps: [{shell: 'false'}]}
+  - {name: verified-logs, condition: failed, shell: 'false'}
+  - {name: verified-logs-of-prod, condition: 'config.env == "prod" && !passed', shell: 'false'}
+"#,
+    );
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
 fn a_workflow_that_runs_no_command_is_not_proven() {
     if !can_run_steps() {
         return;

@@ -83,6 +83,10 @@ impl Executor<'_> {
         }
 
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        // An earlier step may have saved the same report.
+        let mut new_reports = reports.iter().filter(|report| !saved.reports.contains(report));
+        result.has_passed_tests = new_reports.any(JunitSummary::has_passed);
+
         saved.files.extend(files.iter().map(|name| format!("{}/{name}", self.directory)));
         saved.reports.extend(reports);
         Ok(())

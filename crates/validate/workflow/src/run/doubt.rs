@@ -6,6 +6,7 @@
 pub enum Doubt {
     NoCommand,
     NoInstances,
+    FalseCondition,
     ScriptFile,
     RedirectedStderr,
     Pipe,
@@ -20,6 +21,8 @@ pub enum Doubt {
     DamagedTests,
     NegativeTimeout,
     NegativeError,
+    /// The weakest reason, and the only one that a JUnit report can remove.
+    UnknownProgram,
 }
 
 impl Doubt {
@@ -27,6 +30,7 @@ impl Doubt {
         match self {
             Self::NoCommand => "it has no command in `run` or `shell`",
             Self::NoInstances => "it has no worker or workflow to start",
+            Self::FalseCondition => "its condition is false",
             Self::ScriptFile => "it may run a script file, which can hide a missing command",
             Self::RedirectedStderr => "it redirects stderr, where its shell reports a missing command",
             Self::Pipe => "without `set -o pipefail`, a pipe can hide a failed command",
@@ -43,6 +47,9 @@ impl Doubt {
             Self::DamagedTests => "a JUnit report is incomplete or is not valid XML",
             Self::NegativeTimeout => "it is expected to fail, but timed out instead",
             Self::NegativeError => "it is expected to fail, but may have failed for another reason",
+            Self::UnknownProgram => {
+                "it runs a program that may succeed without testing anything, and has no JUnit report"
+            }
         }
     }
 }

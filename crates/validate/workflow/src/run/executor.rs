@@ -146,6 +146,15 @@ impl<'f> Executor<'f> {
         Ok(is_truthy(&Expression::parse(condition).map_err(EvalError::from)?.evaluate(&scope)?))
     }
 
+    /// Returns whether a condition would hold if a step had failed, as that of a step that collects logs does.
+    fn runs_after_failure(&mut self, step: &Step, condition: &str) -> bool {
+        let had_failed = std::mem::replace(&mut self.has_failed, true);
+        let scope = self.status_scope(&self.scope, None);
+        self.has_failed = had_failed;
+
+        self.evaluate_condition(step, condition, scope).unwrap_or(false)
+    }
+
     fn step(&mut self, step: &Step) -> StepResult {
         let started = Instant::now();
         let name = render(&step.name, &self.scope).unwrap_or_else(|_| step.name.clone());
@@ -157,7 +166,11 @@ impl<'f> Executor<'f> {
             Some(condition) => {
                 match self.evaluate_condition(step, condition, self.status_scope(&self.scope, None)) {
                     Ok(true) => None,
-                    Ok(false) => Some(format!("the condition is false: {condition}")),
+                    Ok(false) => {
+                        let is_expected = self.has_failed || self.runs_after_failure(step, condition);
+                        result.doubt = (!is_expected).then_some(Doubt::FalseCondition);
+                        Some(format!("the condition is false: {condition}"))
+                    }
                     Err(error) => {
                         result.abort(format!("could not evaluate the condition {condition}: {error}"));
                         return result;

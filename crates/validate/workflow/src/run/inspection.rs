@@ -5,6 +5,7 @@
 
 use super::doubt::Doubt;
 use super::exit_codes::{self, KEYWORDS};
+use super::programs;
 use super::shell::NO_HANDLER_OUTPUT;
 use super::{ContainerTask, ExitOutcome};
 use regex::{Captures, Regex};
@@ -29,14 +30,7 @@ static TEXT: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Returns the script that looks up the commands of a task, unless they are only known once it runs.
 pub(super) fn script(task: &ContainerTask) -> Option<String> {
-    let commands = match (own_script(task), &task.command) {
-        (Some(script), _) => split_commands(&without_text(script))?,
-        (None, Some(command)) if !command.is_empty() => {
-            vec![argv(task).into_iter().map(str::to_owned).collect()]
-        }
-        // Only the image knows its entrypoint.
-        _ => return None,
-    };
+    let commands = commands(task)?;
 
     let changes_directory = commands.iter().flatten().any(|word| word == "cd" || word == "pushd");
     let mut checks = BTreeSet::new();
@@ -72,6 +66,18 @@ pub(super) fn script(task: &ContainerTask) -> Option<String> {
     (script.len() <= SCRIPT_BYTES_MAX).then_some(script)
 }
 
+/// Returns the words of each command of a task, unless they are only known once it runs.
+fn commands(task: &ContainerTask) -> Option<Vec<Vec<String>>> {
+    match (own_script(task), &task.command) {
+        (Some(script), _) => split_commands(&without_text(script)),
+        (None, Some(command)) if !command.is_empty() => {
+            Some(vec![argv(task).into_iter().map(str::to_owned).collect()])
+        }
+        // Only the image knows its entrypoint.
+        _ => None,
+    }
+}
+
 /// Returns whether the lookup succeeded, given the outputs of the step.
 pub(super) fn found_all_commands(outputs: &[(String, Vec<u8>)]) -> bool {
     outputs.iter().any(|(key, _)| key == NO_SCRIPTS_OUTPUT)
@@ -87,6 +93,15 @@ pub(super) fn doubt(
         return Some(Doubt::ScriptFile);
     }
 
+    let is_known = commands(task).is_some_and(|commands| programs::all_report_failure(&commands));
+    doubt_about_script(task, outputs, outcome).or((!is_known).then_some(Doubt::UnknownProgram))
+}
+
+fn doubt_about_script(
+    task: &ContainerTask,
+    outputs: &[(String, Vec<u8>)],
+    outcome: &ExitOutcome,
+) -> Option<Doubt> {
     let script = own_script(task)?;
     let has_handler = task.shell.is_some() && outputs.iter().all(|(key, _)| key != NO_HANDLER_OUTPUT);
     if !has_handler && (script.contains("2>") || script.contains("&>")) {
@@ -188,6 +203,6 @@ pub(super) fn is_shell(word: &str) -> bool {
     SHELLS.contains(&file_name(word))
 }
 
-fn file_name(path: &str) -> &str {
+pub(super) fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }

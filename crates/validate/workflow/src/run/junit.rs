@@ -73,6 +73,10 @@ impl JunitSummary {
         ((is_expected || !reports.is_empty()) && !has_run_tests).then_some(Doubt::NoTests)
     }
 
+    pub(super) fn has_passed(&self) -> bool {
+        Self::doubt(std::slice::from_ref(self), true).is_none()
+    }
+
     /// Returns the name and message of each failed test.
     pub(crate) fn failures(&self) -> impl Iterator<Item = String> {
         let describe = |(name, message): (&String, &String)| {

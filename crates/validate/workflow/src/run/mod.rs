@@ -26,6 +26,7 @@ mod open;
 mod output;
 mod parallel;
 mod process;
+mod programs;
 mod result;
 mod sandbox;
 mod services;

@@ -72,6 +72,8 @@ pub struct StepResult {
     pub notes: Vec<String>,
     /// The first reason why a pass proves nothing.
     pub doubt: Option<Doubt>,
+    /// Whether it saved a new JUnit report, whose tests ran and passed.
+    pub has_passed_tests: bool,
     /// Whether it started a service, or a command that does more than print.
     pub has_started: bool,
     /// Whether a failure is only a warning.
@@ -101,7 +103,9 @@ impl StepResult {
     }
 
     pub(super) fn add_doubt(&mut self, doubt: Option<Doubt>) {
-        self.doubt = self.doubt.or(doubt);
+        if self.doubt.is_none_or(|known| known == Doubt::UnknownProgram) {
+            self.doubt = doubt.or(self.doubt);
+        }
     }
 
     /// Applies `negative: true`: a failure becomes a pass, and a pass a failure.
@@ -248,7 +252,7 @@ impl WorkflowResult {
     fn add_doubts(&self, rows: &[Row<'_>], chapter: &mut Chapter) {
         let mut labels: BTreeMap<Doubt, Vec<String>> = BTreeMap::new();
         for row in rows {
-            if let Some(doubt) = row.doubt() {
+            if let Some(doubt) = row.doubt {
                 labels.entry(doubt).or_default().push(format!("{:?}", row.label));
             }
         }
@@ -278,6 +282,7 @@ struct Row<'a> {
     step: &'a StepResult,
     is_optional: bool,
     causes: Causes,
+    doubt: Option<Doubt>,
 }
 
 fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mut Vec<Row<'a>>) {
@@ -300,22 +305,27 @@ fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mu
     {
         failed.causes.failed_tests.clone_from(&step.causes.failed_tests);
     }
-    if !is_group || step.doubt.is_some() && !step.status.is_failure() {
+
+    let doubt = step.doubt.filter(|_| !step.status.is_failure());
+    if !is_group || doubt.is_some() {
         let label = if name.is_empty() { "workflow".to_owned() } else { name };
-        rows.push(Row { label, step, is_optional, causes: step.causes.clone() });
+        rows.push(Row { label, step, is_optional, causes: step.causes.clone(), doubt });
+    }
+
+    // Passed tests speak only for the last command before them.
+    if step.has_passed_tests
+        && let Some(last) = rows.iter_mut().rfind(|row| row.step.exit_code.is_some())
+    {
+        last.doubt.take_if(|doubt| *doubt == Doubt::UnknownProgram);
     }
 }
 
 impl Row<'_> {
-    fn doubt(&self) -> Option<Doubt> {
-        self.step.doubt.filter(|_| !self.step.status.is_failure())
-    }
-
     fn check(&self, object: &ObjectRef) -> CheckResult {
-        let Self { label, step, is_optional, causes } = self;
+        let Self { label, step, is_optional, causes, doubt } = self;
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
         check.notes = step.notes.iter().cloned().map(Into::into).collect();
-        if let Some(doubt) = self.doubt() {
+        if let Some(doubt) = doubt {
             let subject = format!("the result of step {label}");
             check.gaps.push(Gap::new(GapKind::NotVerified, subject, doubt.reason()).about(object.clone()));
         }
