@@ -218,7 +218,8 @@ fn an_unknown_program_is_verified_only_by_its_junit_report() {
   - {name: hidden-negative, negative: true, shell: "awk 'BEGIN { exit 1 }'"}
   - {name: hidden-curl, shell: 'curl -sS file:///dev/null'}
   - {name: verified-curl, shell: 'curl -fsS file:///dev/null'}
-  - {name: verified-output, shell: 'curl -s file:///data/a.xml | grep -q testcase'}
+  - {name: hidden-unrelated-test, shell: 'test -d /data; curl -s file:///dev/null'}
+  - {name: verified-output, shell: 'curl -fs file:///data/a.xml | grep -q testcase'}
   - {name: verified-own-report, shell: "awk 'BEGIN {}'", artifacts: {paths: [a.xml]}}
   - {name: hidden-old-report, shell: "awk 'BEGIN {}'", artifacts: {paths: [a.xml]}}
   - {name: hidden-earlier, shell: "awk 'BEGIN {}'"}

@@ -17,21 +17,18 @@ const COMPARISONS: &str = "[ [[ cmp diff grep test";
 
 /// Returns whether every command reports its own failure. Each command is a program with its arguments.
 pub(super) fn all_report_failure(commands: &[Vec<String>]) -> bool {
-    let mut programs = commands.iter().filter_map(|command| command.first());
-    let compares_output = programs.any(|program| is_in(COMPARISONS, file_name(program)));
-
-    commands.iter().all(|command| reports_failure(command, compares_output))
+    commands.iter().all(|command| reports_failure(command))
 }
 
-fn reports_failure(command: &[String], compares_output: bool) -> bool {
+fn reports_failure(command: &[String]) -> bool {
     let Some((program, arguments)) = command.split_first() else { return true };
     let has_option = |letter, name| arguments.iter().any(|argument| is_option(argument, letter, name));
 
     match file_name(program) {
         "command" => arguments.first().is_some_and(|option| option == "-v"),
         // Without these options, an HTTP error and the value `false` are successes.
-        "curl" => compares_output || has_option('f', "--fail") || has_option('f', "--fail-with-body"),
-        "jq" => compares_output || has_option('e', "--exit-status"),
+        "curl" => has_option('f', "--fail") || has_option('f', "--fail-with-body"),
+        "jq" => has_option('e', "--exit-status"),
         // A command for a container follows `--`.
         "kubectl" => arguments.iter().all(|argument| argument != "--"),
         name => [SHELL_WORDS, TOOLS, COMPARISONS].iter().any(|list| is_in(list, name)),
