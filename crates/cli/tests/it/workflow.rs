@@ -169,6 +169,23 @@ fn a_step_timeout_kills_its_child_processes() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
+fn the_timeout_of_a_worker_without_a_command_limits_its_steps() {
+    if !can_run_steps() {
+        return;
+    }
+
+    let spec = |timeout: &str| {
+        format!("  steps:\n  - parallel: {{count: 2, timeout: {timeout}, steps: [{{shell: sleep 2}}]}}\n")
+    };
+    let (late, report) = run(&cli(), &spec("1s"), &[]);
+    assert_eq!(late.code, Some(1), "{}", late.transcript());
+    assert!(findings(&report).iter().any(|finding| finding.starts_with("STEP_TIMED_OUT")), "{report:#}");
+
+    run(&cli(), &spec("5m"), &[]).0.exits(0);
+}
+
+#[test]
 fn errors_at_every_level_include_their_position() {
     let cli = cli();
     let file = "apiVersion: testworkflows.testkube.io/v1

@@ -176,16 +176,16 @@ impl Plan {
             own.set_or_omit(&[field], parallel[field].clone());
         }
 
-        // These fields have no effect without an action.
         let is_setting = |field: &str| ["optional", "retry", "timeout"].contains(&field);
-        let mut spec = parallel.clone();
         if own.entries().any(|(field, _)| !is_setting(field.as_str())) {
-            spec.set(
-                &["steps"],
-                [own].into_iter().chain(parallel["steps"].items().iter().cloned()).collect::<Value>(),
-            );
+            let steps: Value = [own].into_iter().chain(parallel["steps"].items().iter().cloned()).collect();
+            return Self::build_steps(&parallel.clone().with(&["steps"], steps), &Value::Null);
         }
-        Self::build_steps(&spec, &Value::Null)
+
+        // Without an action of its own, the timeout limits the worker's steps, which would otherwise pass however long they take.
+        let mut steps = Self::build_steps(parallel, &Value::Null)?;
+        steps[0].timeout = own["timeout"].as_str().filter(|timeout| !timeout.is_empty()).map(str::to_owned);
+        Ok(steps)
     }
 }
 
