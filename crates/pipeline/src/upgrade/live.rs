@@ -156,11 +156,15 @@ impl Job for LiveUpgrade {
             pull_secrets: &self.pull_secrets,
             step_timeout: PROBE_POD_TIMEOUT,
         };
-        let prober = ClusterProber { access: &access, pods };
+
+        let reports = host::files::temporary_directory("reports")
+            .map_err(|error| Failure::unchecked(format!("cannot create a temporary directory: {error}")))?;
+        let prober = ClusterProber { access: &access, pods, reports: reports.path() };
         let observers = Observers { prober: &prober, review: &review, progress: &progress };
         let upgraded = frontend.block_on(live_cluster::upgrade(
             &access,
             &needs.reads(),
+            &[(workflow::run::STEP_OUTPUTS_VARIABLE, &reports.path().to_string_lossy())],
             &plan,
             self.direction,
             store,

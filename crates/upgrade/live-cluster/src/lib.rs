@@ -57,6 +57,8 @@ struct LiveCluster<'a> {
     client: kubeclient::Client,
     /// The resources that a snapshot lists.
     resources: &'a [&'a str],
+    /// The environment variables that every command gets.
+    variables: &'a [(&'a str, &'a str)],
     started: Instant,
     /// Whether the last request got no response, or 401 or 403.
     lacks_access: Cell<bool>,
@@ -65,23 +67,33 @@ struct LiveCluster<'a> {
 
 impl<'a> LiveCluster<'a> {
     fn new(client: kubeclient::Client, resources: &'a [&'a str], command_timeout: Duration) -> Self {
-        Self { client, resources, started: Instant::now(), lacks_access: Cell::new(false), command_timeout }
+        Self {
+            client,
+            resources,
+            variables: &[],
+            started: Instant::now(),
+            lacks_access: Cell::new(false),
+            command_timeout,
+        }
     }
 }
 
-/// Applies an upgrade plan to a cluster, or rolls it back. `resources` are listed for the checks after each step.
+/// Applies an upgrade plan to a cluster, or rolls it back. `resources` are listed for the checks after each step, and
+/// every command of the plan gets the environment `variables`.
 ///
 /// SIGINT and SIGTERM end the run, after the cordons and Jobs of a canary are removed. A running command is left to finish,
 /// because a node that is half upgraded is worse.
 pub async fn upgrade(
     config: &ClientConfig,
     resources: &[&str],
+    variables: &[(&str, &str)],
     plan: &Plan,
     direction: Direction,
     store: StateStore<'_>,
     observers: Observers<'_, impl Prober>,
 ) -> Result<UpgradeResult, StartError> {
-    let cluster = LiveCluster::new(kubeclient::Client::open(config).await?, resources, plan.command_timeout);
+    let client = kubeclient::Client::open(config).await?;
+    let cluster = LiveCluster { variables, ..LiveCluster::new(client, resources, plan.command_timeout) };
 
     let mut interrupted = pin!(host::shutdown::requested());
     let mut work = pin!(rehearse::upgrade(&cluster, plan, direction, store, observers));
@@ -133,7 +145,8 @@ impl steps::Client for LiveCluster<'_> {
     }
 
     async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
-        let stdout = command::run(self.client.config(), command, variables, self.command_timeout).await;
+        let variables = [self.variables, variables].concat();
+        let stdout = command::run(self.client.config(), command, &variables, self.command_timeout).await;
         stdout.map_err(|error| ClientError::Command(error.into()))
     }
 }

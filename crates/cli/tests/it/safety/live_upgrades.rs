@@ -101,3 +101,47 @@ steps:
     let report = roll_back();
     assert!(report.contains("compared with its saved state") && !report.contains("repaired"), "{report}");
 }
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_test_is_not_verified_if_its_workflow_is_not() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
+    let cli = cli();
+    let _cluster = up(&cli, SHOP, &[]);
+
+    for (name, script) in [("sound", "test 1 = 1"), ("piped", "test 1 = 2 | cat")] {
+        let workflow = format!(
+            "{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: {name}}}, \
+             spec: {{steps: [{{shell: {script}}}]}}}}"
+        );
+        cli.write(&format!("{name}.yaml"), workflow);
+    }
+    cli.write(
+        "plan.yaml",
+        "
+apiVersion: seaworthy.dev/v1alpha1
+kind: UpgradePlan
+from: 1.36
+soak: 1s
+steps:
+- {upgrade: addOns, to: 1.36, run: $SEAWORTHY workflow run piped.yaml}
+tests:
+- {name: sound, workflow: sound.yaml}
+- {name: piped, workflow: piped.yaml}
+- {name: in a command, run: $SEAWORTHY workflow run piped.yaml}
+- {name: in a step, steps: [{run: $SEAWORTHY workflow run piped.yaml}]}
+- {name: sound command, run: $SEAWORTHY workflow run sound.yaml}
+",
+    );
+
+    let report = parsed(run(&cli, &format!("{LIVE} --format json")).exits(0));
+
+    let subjects = report["coverage"]["gaps"].items().iter().filter_map(|gap| gap["subject"].as_str());
+    let mut tests: Vec<&str> = subjects.filter(|subject| subject.starts_with("test ")).collect();
+    tests.sort_unstable();
+    assert_eq!(tests, [r#"test "in a command""#, r#"test "in a step""#, r#"test "piped""#]);
+    assert_eq!(report["verdict"]["result"].as_str(), Some("nothing_wrong"));
+}

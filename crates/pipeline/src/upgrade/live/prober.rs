@@ -8,6 +8,7 @@ use rehearse::{Enforcement, LoadTest, Prober};
 use report::Chapter;
 use rules::comparison::Observations;
 use std::error::Error;
+use std::path::Path;
 use std::time::Duration;
 use view::View;
 
@@ -19,6 +20,8 @@ type BoxError = Box<dyn Error + Send + Sync>;
 pub(super) struct ClusterProber<'a> {
     pub(super) access: &'a ClientConfig,
     pub(super) pods: active_checks::Options<'a>,
+    /// Where the `seaworthy` commands of the plan leave their reports, as they do in a step of a workflow.
+    pub(super) reports: &'a Path,
 }
 
 impl ClusterProber<'_> {
@@ -78,5 +81,12 @@ impl Prober for ClusterProber<'_> {
 
         let baseline = baseline.map(Measurement::read);
         Ok(Measurement::new(&load, blocks).chapter(&targets[0], baseline.as_ref(), false))
+    }
+
+    fn take_doubt(&self) -> Option<String> {
+        match workflow::run::take_doubt(self.reports) {
+            Ok(reason) => reason.map(str::to_owned),
+            Err(error) => Some(format!("cannot read the reports of its seaworthy commands: {error}")),
+        }
     }
 }

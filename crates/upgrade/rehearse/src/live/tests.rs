@@ -7,7 +7,7 @@ use api::{ApiError, Request};
 use document::Document;
 use object::sha256::sha256_hex;
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{Chapter, Gap, Outcome, plural};
+use report::{Chapter, Gap, GapKind, Outcome, plural};
 use rules::comparison::Observations;
 use schema::KubernetesVersion;
 use std::time::Duration;
@@ -35,6 +35,9 @@ pub trait Prober {
         test: &LoadTest,
         baseline: Option<&Chapter>,
     ) -> impl Future<Output = Result<Chapter, BoxError>>;
+
+    /// Returns why the `seaworthy` commands that have run since the last call leave something open, if they do.
+    fn take_doubt(&self) -> Option<String>;
 }
 
 /// One run of a test.
@@ -44,7 +47,7 @@ pub(super) struct TestRun {
     pub(super) baseline: Option<String>,
     /// The parts of the test that say nothing about the upgrade, each with the reason.
     pub(super) untested: Vec<String>,
-    /// What it could not compare, although that deserves no warning.
+    /// What it could not compare or verify, although that deserves no warning.
     pub(super) gaps: Vec<Gap>,
 }
 
@@ -83,6 +86,19 @@ pub(super) struct TestRunner<'a, C, P> {
 impl<C: LiveClient, P: Prober> TestRunner<'_, C, P> {
     /// Runs a test. Without a `baseline`, it records one. `marker` must differ from that of any earlier upgrade.
     pub(super) async fn run(&self, test: &SmokeTest, baseline: Option<&str>, marker: &str) -> TestRun {
+        // The commands of the upgrade's own steps say nothing about this test.
+        self.prober.take_doubt();
+        let mut run = self.run_kind(test, baseline, marker).await;
+
+        // Seaworthy also exits with 0 if it has found nothing wrong without verifying everything. Such a test still counts
+        // as passed, so that a later failure is a regression.
+        if let Some(reason) = self.prober.take_doubt().filter(|_| run.result == SmokeTestResult::Passed) {
+            run.gaps.push(Gap::new(GapKind::NotVerified, format!("test {:?}", test.name), reason));
+        }
+        run
+    }
+
+    async fn run_kind(&self, test: &SmokeTest, baseline: Option<&str>, marker: &str) -> TestRun {
         match &test.kind {
             TestKind::Steps(steps) => TestRun::checked(self.steps(steps).await),
             TestKind::Run(command) => self.command(command, command.starts_with("seaworthy ")).await,

@@ -71,6 +71,26 @@ pub fn leave_report(
     super::directories::set_mode(&path, 0o644)
 }
 
+/// Removes the reports that [`leave_report`] has written to a directory, and returns why they leave open what a script
+/// that succeeded was to test.
+pub fn take_doubt(directory: &Path) -> std::io::Result<Option<&'static str>> {
+    let mut causes = Causes::default();
+
+    for entry in std::fs::read_dir(directory)? {
+        let entry = entry?;
+        if !entry.file_name().to_string_lossy().starts_with(REPORT_PREFIX) {
+            continue;
+        }
+
+        let json = host::files::read_text(&entry.path(), REPORT_BYTES_MAX as u64);
+        std::fs::remove_file(entry.path())?;
+        if !json.is_ok_and(|json| causes.add_report(&json)) {
+            causes.is_partial = true;
+        }
+    }
+    Ok(causes.doubt().map(Doubt::reason))
+}
+
 /// Returns whether a command could not settle something that it was asked, as opposed to being asked about a part.
 fn leaves_something_open(report: &Report) -> bool {
     let is_chosen = |gap: &Gap| matches!(gap.kind, GapKind::Excluded | GapKind::Waived | GapKind::Unmatched);

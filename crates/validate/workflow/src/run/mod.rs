@@ -34,7 +34,7 @@ mod shell;
 mod task;
 
 pub use cancel::{CancelReason, CancelToken};
-pub use cause::{Causes, STEP_OUTPUTS_VARIABLE, leave_report};
+pub use cause::{Causes, STEP_OUTPUTS_VARIABLE, leave_report, take_doubt};
 pub use cluster::{ClusterError, ClusterRunner, JOB_RECORDS_VARIABLE, remove_abandoned_jobs};
 pub use config::ConfigSource;
 pub use container::ContainerRunner;

@@ -38,6 +38,10 @@ impl Prober for FakeLiveCluster {
         chapter.errors.extend(baseline.map(|_| "the measurements vary".to_owned()));
         Ok(chapter)
     }
+
+    fn take_doubt(&self) -> Option<String> {
+        None
+    }
 }
 
 /// Returns a plan with three steps, of which the second runs `command`.
