@@ -227,6 +227,12 @@ impl Job for LiveUpgrade {
     fn finish(&self, _cluster: &Cluster<'_>, draft: &mut Draft) {
         rehearse::set_basis(&mut draft.chapters);
 
+        // A live run has no claims, which a gap would leave unknown.
+        if !draft.gap_subjects().is_empty() {
+            draft.is_partial = true;
+            draft.omission.get_or_insert_with(|| "not fully tested".to_owned());
+        }
+
         // A waiver can accept the finding about a failed step, but the remaining steps have not run.
         let is_failure = |finding: &Finding| finding.counts() && finding.outcome == Outcome::Fail;
         let fails =

@@ -119,29 +119,36 @@ fn a_test_is_not_verified_if_its_workflow_is_not() {
         );
         cli.write(&format!("{name}.yaml"), workflow);
     }
-    cli.write(
-        "plan.yaml",
-        "
+
+    for (workflow, result, gaps) in [("sound.yaml", "proven", 0), ("piped.yaml", "nothing_wrong", 3)] {
+        let plan = format!(
+            "
 apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradePlan
 from: 1.36
 soak: 1s
 steps:
-- {upgrade: addOns, to: 1.36, run: $SEAWORTHY workflow run piped.yaml}
+- {{upgrade: addOns, to: 1.36, run: $SEAWORTHY workflow run piped.yaml}}
 tests:
-- {name: sound, workflow: sound.yaml}
-- {name: piped, workflow: piped.yaml}
-- {name: in a command, run: $SEAWORTHY workflow run piped.yaml}
-- {name: in a step, steps: [{run: $SEAWORTHY workflow run piped.yaml}]}
-- {name: sound command, run: $SEAWORTHY workflow run sound.yaml}
-",
-    );
+- {{name: as a workflow, workflow: {workflow}}}
+- {{name: in a command, run: $SEAWORTHY workflow run {workflow}}}
+- {{name: in a step, steps: [{{run: $SEAWORTHY workflow run {workflow}}}]}}
+- {{name: always sound, workflow: sound.yaml}}
+"
+        );
+        cli.write("plan.yaml", plan);
 
-    let report = parsed(run(&cli, &format!("{LIVE} --format json")).exits(0));
+        let ran = run(&cli, &format!("{LIVE} --format json"));
+        let report = parsed(ran.exits(0));
 
-    let subjects = report["coverage"]["gaps"].items().iter().filter_map(|gap| gap["subject"].as_str());
-    let mut tests: Vec<&str> = subjects.filter(|subject| subject.starts_with("test ")).collect();
-    tests.sort_unstable();
-    assert_eq!(tests, [r#"test "in a command""#, r#"test "in a step""#, r#"test "piped""#]);
-    assert_eq!(report["verdict"]["result"].as_str(), Some("nothing_wrong"));
+        let is_of_test = |gap: &&object::Value| gap["subject"].str().starts_with("test ");
+        assert_eq!(
+            report["coverage"]["gaps"].items().iter().filter(is_of_test).count(),
+            gaps,
+            "{}",
+            ran.stdout
+        );
+        assert_eq!(report["verdict"]["result"].str(), result, "{}", ran.stdout);
+        std::fs::remove_file(cli.directory().join("plan.seaworthy.state.json")).unwrap();
+    }
 }
