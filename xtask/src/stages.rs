@@ -2,11 +2,9 @@
 //!
 //! This is not part of `cargo xtask test`, because it takes 75 minutes and needs root.
 
-use crate::test::packages;
-use crate::{Failure, incidents, tier};
+use crate::{Failure, tier};
 
 /// Runs the tests, or those whose names contain an argument.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    packages::ensure(incidents::PACKAGES)?;
     tier::run_on_clusters("stages", &["1.34.3"], "test(/^external::stages::/)", arguments)
 }

@@ -2,7 +2,22 @@
 
 use crate::Failure;
 use crate::cluster::release;
+use crate::test::packages::{self, Package};
 use crate::test::{Nextest, Summary};
+
+/// What xtask/cluster/servers-root.sh copies into the image of the pods, Prometheus for the test of usage, and what
+/// Seaworthy's own image needs.
+const PACKAGES: &[Package] = &[
+    ("/usr/sbin/nginx", "nginx-light"),
+    ("/usr/bin/redis-server", "redis-server"),
+    ("/usr/lib/postgresql", "postgresql"),
+    ("/usr/lib/python3/dist-packages/psycopg2", "python3-psycopg2"),
+    ("/usr/lib/python3/dist-packages/redis", "python3-redis"),
+    ("/usr/lib/python3/dist-packages/requests", "python3-requests"),
+    ("/usr/bin/prometheus", "prometheus"),
+    ("/usr/bin/ssh", "openssh-client"),
+    ("/usr/share/doc/libnss-wrapper/copyright", "libnss-wrapper"),
+];
 
 /// Runs the tests that the nextest arguments select, with the nextest profile of the tier.
 pub(crate) fn run(nextest: &Nextest, profile: &str, arguments: &[&str]) -> Result<(), Failure> {
@@ -26,6 +41,7 @@ pub(crate) fn run_on_clusters(
     }
 
     // A test could not ask for confirmation, and a download would count as part of the step that it measures.
+    packages::ensure(PACKAGES)?;
     for version in versions {
         release::prepare(version)?;
     }
