@@ -123,7 +123,7 @@ pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
     let mut library = Library::open(&cache_directory()?);
 
     match &args.what {
-        GuestSubcommand::List => Ok(CommandOutput::Text(kubernetes::list(&library))),
+        GuestSubcommand::List => Ok(CommandOutput::Text(kubernetes::list(&library, console))),
         GuestSubcommand::Test(args) => test::run(args, &mut library, console),
         GuestSubcommand::New(args) => new::run(args),
         GuestSubcommand::Build(args) => match kubernetes::Source::of(&args.package)? {

@@ -1,4 +1,4 @@
-//! `guest build` of a Kubernetes checkout, as far as it needs no Go.
+//! `guest list`, and `guest build` of a Kubernetes checkout, as far as they need no Go.
 
 use crate::common::cli;
 use testkit::Cli;
@@ -21,6 +21,14 @@ fn invalid_checkouts_and_builds_are_rejected() {
     let simulate = "simulate rolling-update --component scheduler=guest:kubernetes@";
     check_error(&cli, &format!("{simulate}1.99.0-dev.0123456789ab"), "a build of a checkout");
     check_error(&cli, &format!("{simulate}./partial"), "use the name that it prints");
+}
+
+#[test]
+fn an_empty_list_names_no_version() {
+    let listed = cli().run(["guest", "list"]);
+
+    assert_eq!(listed.exits(0), "");
+    assert!(listed.stderr.contains("seaworthy guest build kubernetes@"), "{}", listed.transcript());
 }
 
 fn check_error(cli: &Cli, line: &str, expected: &str) {

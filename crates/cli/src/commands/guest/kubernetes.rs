@@ -89,7 +89,7 @@ pub(super) fn build(
 }
 
 /// Lists the versions that are built.
-pub(super) fn list(library: &Library) -> String {
+pub(super) fn list(library: &Library, console: &Console) -> String {
     let mut built = BTreeMap::<String, Vec<Component>>::new();
     for component in Component::ALL {
         for release in library.releases(component) {
@@ -97,9 +97,10 @@ pub(super) fn list(library: &Library) -> String {
         }
     }
 
+    // The hint names a version, so a script that reads stdout would take that version for built.
     if built.is_empty() {
-        let hint = "seaworthy guest build kubernetes@1.36.3";
-        return format!("No Kubernetes version is built. To build one (several minutes), run:\n  {hint}\n");
+        let hint = "to build one (several minutes), run: seaworthy guest build kubernetes@1.36.3";
+        console.warn("no Kubernetes version is built", hint);
     }
 
     let line = |(release, components): (String, Vec<Component>)| match components[..] {
