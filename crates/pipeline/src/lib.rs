@@ -4,7 +4,8 @@
 //! with a baseline and publishes the report. The commands differ only in their [`Job`]: [`check::Checks`],
 //! [`upgrade::Rehearsal`] or [`trial::Trial`].
 //!
-//! [`copies`], [`corpus`], [`mod@drift`], [`search`] and [`user_tests`] do the work of other commands, without those stages.
+//! [`copies`], [`corpus`], [`mod@drift`], [`search`], [`steps_file`] and [`user_tests`] do the work of other commands,
+//! without those stages.
 //!
 //! # Invariants
 //!
@@ -17,6 +18,7 @@ mod baseline;
 pub mod change;
 pub mod check;
 pub mod clusters;
+mod command_reports;
 pub mod config;
 mod confirm;
 pub mod copies;
@@ -43,6 +45,7 @@ pub mod rule_files;
 pub mod search;
 pub mod select;
 mod stages;
+pub mod steps_file;
 pub mod trial;
 mod unknown;
 pub mod upgrade;

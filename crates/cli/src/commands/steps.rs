@@ -14,7 +14,6 @@ use object::yaml;
 use pipeline::failure::Failure;
 use pipeline::files;
 use probe::ProbeSpec;
-use report::{Draft, Headline, ProblemKind, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -155,36 +154,27 @@ fn run_file(
 
     // With `--writes-to`, a second thread keeps writing to the database until the steps have finished.
     let are_steps_done = AtomicBool::new(false);
-    let (outcomes, written) = std::thread::scope(|scope| {
+    let (draft, written) = std::thread::scope(|scope| {
         let writer = database.as_ref().map(|target| {
             scope.spawn(|| block_on(probe::check_writes(target, args.pause_max, &are_steps_done)))
         });
-        let outcomes = block_on(live_cluster::run_steps(
+        let draft = block_on(pipeline::steps_file::run(
             &args.source.input().access(),
             &resources,
             file,
+            steps,
             args.created.as_deref(),
             &progress,
         ));
         are_steps_done.store(true, Ordering::Relaxed);
-        (outcomes, writer.map(|writer| writer.join()))
+        (draft, writer.map(|writer| writer.join()))
     });
 
-    let outcomes = outcomes.map_err(|error| Failure {
-        kind: ProblemKind::CouldNotLook,
-        message: error.to_string(),
-        hints: Vec::new(),
-    })?;
+    let mut draft = draft?;
     let written = written.map(|written| {
         written.map_err(|_| Failure::internal("the thread that writes to the database crashed"))
     });
 
-    let mut draft = Draft::new("steps", Source::new("steps", file.name));
-    draft.chapters.push(steps::chapter(file.name, steps, &outcomes));
-    draft.headline = Headline::default().passed(format!("{} passed", plural(steps.len(), "step")));
-    if let Some(at) = outcomes.iter().position(|outcome| outcome.failure.is_some()) {
-        draft.headline = draft.headline.failed(format!("Step {} of {} failed", at + 1, steps.len()));
-    }
     draft.chapters.extend(written.transpose()?);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

@@ -41,3 +41,53 @@ fn the_first_failed_step_stops_the_run_and_rbac_lists_the_permissions() {
     );
     running.terminate().exits(0);
 }
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_step_is_not_verified_if_its_seaworthy_command_is_not() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
+    let cluster = cli().with_env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+    let _running = up(&cluster, &[]);
+
+    for (script, result, gaps) in [("test 1 = 1", "proven", 0), ("test 1 = 2 | cat", "nothing_wrong", 1)] {
+        let workflow = format!(
+            "{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: it}}, \
+             spec: {{steps: [{{shell: {script}}}]}}}}"
+        );
+        cluster.write("workflow.yaml", workflow);
+        cluster.write(
+            "steps.yaml",
+            format!("{HEAD}- run: $SEAWORTHY workflow run workflow.yaml\n- run: echo\n"),
+        );
+
+        let ran = cluster.run(["steps", "steps.yaml", "--kubeconfig=ship.yaml", "--format=json"]);
+        let report = object::json::parse(ran.exits(0).as_bytes()).unwrap();
+
+        assert_eq!(report["verdict"]["result"].str(), result, "{}", ran.stdout);
+        assert_eq!(report["coverage"]["gaps"].items().len(), gaps, "{}", ran.stdout);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_enclosing_workflow_step_gets_the_findings_of_a_seaworthy_command() {
+    let cluster = cli().with_env("SEAWORTHY_STEP_OUTPUTS", "outputs");
+    let _running = up(&cluster, &[]);
+    let outputs = cluster.directory().join("outputs");
+    std::fs::create_dir(&outputs).unwrap();
+
+    cluster.write("inner.yaml", format!("{HEAD}- run: exit 1\n"));
+    cluster.write("outer.yaml", format!("{HEAD}- run: $SEAWORTHY steps inner.yaml --kubeconfig=ship.yaml\n"));
+    cluster.run(["steps", "outer.yaml", "--kubeconfig=ship.yaml"]).exits(1);
+
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(outputs).unwrap() {
+        let report = object::json::parse(&std::fs::read(entry.unwrap().path()).unwrap()).unwrap();
+        files.push(report["chapters"][0]["findings"][0]["object"]["name"].str().to_owned());
+    }
+    files.sort();
+    assert_eq!(files, ["inner.yaml", "outer.yaml"]);
+}

@@ -5,6 +5,7 @@ mod prober;
 use super::planning::{Upgrade, refuse};
 use super::state_file::StateFile;
 use super::target;
+use crate::command_reports::CommandReports;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::files;
@@ -157,14 +158,13 @@ impl Job for LiveUpgrade {
             step_timeout: PROBE_POD_TIMEOUT,
         };
 
-        let reports = host::files::temporary_directory("reports")
-            .map_err(|error| Failure::unchecked(format!("cannot create a temporary directory: {error}")))?;
-        let prober = ClusterProber { access: &access, pods, reports: reports.path() };
+        let reports = CommandReports::new()?;
+        let prober = ClusterProber { access: &access, pods, reports: &reports };
         let observers = Observers { prober: &prober, review: &review, progress: &progress };
         let upgraded = frontend.block_on(live_cluster::upgrade(
             &access,
             &needs.reads(),
-            &[(workflow::run::STEP_OUTPUTS_VARIABLE, &reports.path().to_string_lossy())],
+            &[reports.variable()],
             &plan,
             self.direction,
             store,

@@ -66,11 +66,16 @@ struct LiveCluster<'a> {
 }
 
 impl<'a> LiveCluster<'a> {
-    fn new(client: kubeclient::Client, resources: &'a [&'a str], command_timeout: Duration) -> Self {
+    fn new(
+        client: kubeclient::Client,
+        resources: &'a [&'a str],
+        variables: &'a [(&'a str, &'a str)],
+        command_timeout: Duration,
+    ) -> Self {
         Self {
             client,
             resources,
-            variables: &[],
+            variables,
             started: Instant::now(),
             lacks_access: Cell::new(false),
             command_timeout,
@@ -93,7 +98,7 @@ pub async fn upgrade(
     observers: Observers<'_, impl Prober>,
 ) -> Result<UpgradeResult, StartError> {
     let client = kubeclient::Client::open(config).await?;
-    let cluster = LiveCluster { variables, ..LiveCluster::new(client, resources, plan.command_timeout) };
+    let cluster = LiveCluster::new(client, resources, variables, plan.command_timeout);
 
     let mut interrupted = pin!(host::shutdown::requested());
     let mut work = pin!(rehearse::upgrade(&cluster, plan, direction, store, observers));

@@ -22,12 +22,14 @@ pub enum CreatedFileError {
     Write { path: PathBuf, source: std::io::Error },
 }
 
-/// Runs the steps of a file in order, up to the first that fails. `resources` are listed for `check` steps.
+/// Runs the steps of a file in order, up to the first that fails. `resources` are listed for `check` steps, and every
+/// command gets the environment `variables`.
 ///
 /// With `created`, that file records the UIDs of created objects, and only objects in it are deleted.
 pub async fn run_steps(
     config: &ClientConfig,
     resources: &[&str],
+    variables: &[(&str, &str)],
     file: &StepsFile<'_>,
     created: Option<&Path>,
     on_step: &dyn Fn(&StepOutcome),
@@ -38,7 +40,7 @@ pub async fn run_steps(
         discover_custom_resources(&client).await.map_err(|error| StartError::Discovery(Box::new(error)))?;
     let mut steps = file.read(&custom_resources)?;
 
-    let cluster = LiveCluster::new(client, resources, Plan::COMMAND_TIMEOUT);
+    let cluster = LiveCluster::new(client, resources, variables, Plan::COMMAND_TIMEOUT);
     record_initial_values(&cluster, &mut steps).await?;
 
     // The callback that saves the record cannot return an error, so the error is picked up after the step.

@@ -1,5 +1,6 @@
 //! The connectivity and load tests of a live upgrade, with the probes of `check --probe` and `probe --load`.
 
+use crate::command_reports::CommandReports;
 use active_checks::dependencies::{self, Probes, Settings};
 use copy::{EgressError, EnforcementTest};
 use kubeclient::{Client, ClientConfig};
@@ -8,7 +9,6 @@ use rehearse::{Enforcement, LoadTest, Prober};
 use report::Chapter;
 use rules::comparison::Observations;
 use std::error::Error;
-use std::path::Path;
 use std::time::Duration;
 use view::View;
 
@@ -20,8 +20,7 @@ type BoxError = Box<dyn Error + Send + Sync>;
 pub(super) struct ClusterProber<'a> {
     pub(super) access: &'a ClientConfig,
     pub(super) pods: active_checks::Options<'a>,
-    /// Where the `seaworthy` commands of the plan leave their reports, as they do in a step of a workflow.
-    pub(super) reports: &'a Path,
+    pub(super) reports: &'a CommandReports,
 }
 
 impl ClusterProber<'_> {
@@ -84,9 +83,6 @@ impl Prober for ClusterProber<'_> {
     }
 
     fn take_doubt(&self) -> Option<String> {
-        match workflow::run::take_doubt(self.reports) {
-            Ok(reason) => reason.map(str::to_owned),
-            Err(error) => Some(format!("cannot read the reports of its seaworthy commands: {error}")),
-        }
+        self.reports.take_doubt()
     }
 }

@@ -72,8 +72,8 @@ pub fn leave_report(
 }
 
 /// Removes the reports that [`leave_report`] has written to a directory, and returns why they leave open what a script
-/// that succeeded was to test.
-pub fn take_doubt(directory: &Path) -> std::io::Result<Option<&'static str>> {
+/// that succeeded was to test. The directory `pass_on_to` gets a copy of each.
+pub fn take_doubt(directory: &Path, pass_on_to: Option<&Path>) -> std::io::Result<Option<&'static str>> {
     let mut causes = Causes::default();
 
     for entry in std::fs::read_dir(directory)? {
@@ -83,7 +83,11 @@ pub fn take_doubt(directory: &Path) -> std::io::Result<Option<&'static str>> {
         }
 
         let json = host::files::read_text(&entry.path(), REPORT_BYTES_MAX as u64);
+        if let Some(other) = pass_on_to.filter(|_| json.is_ok()) {
+            std::fs::copy(entry.path(), other.join(entry.file_name()))?;
+        }
         std::fs::remove_file(entry.path())?;
+
         if !json.is_ok_and(|json| causes.add_report(&json)) {
             causes.is_partial = true;
         }
