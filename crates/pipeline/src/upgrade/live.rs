@@ -227,8 +227,10 @@ impl Job for LiveUpgrade {
     fn finish(&self, _cluster: &Cluster<'_>, draft: &mut Draft) {
         rehearse::set_basis(&mut draft.chapters);
 
-        // A live run has no claims, which a gap would leave unknown.
-        if !draft.gap_subjects().is_empty() {
+        // A live run has no claims, which a gap would leave unknown. Its tests are its evidence, so a generated test that
+        // shows nothing counts too, although no claim of a simulation would depend on it.
+        let mut of_run = draft.chapters.iter().flat_map(|chapter| &chapter.gaps);
+        if of_run.any(|gap| gap.kind != GapKind::Excluded) || !draft.gap_subjects().is_empty() {
             draft.is_partial = true;
             draft.omission.get_or_insert_with(|| "not fully tested".to_owned());
         }

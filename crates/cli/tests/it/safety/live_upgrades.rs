@@ -152,3 +152,31 @@ tests:
         std::fs::remove_file(cli.directory().join("plan.seaworthy.state.json")).unwrap();
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_upgrade_is_proven_only_if_it_has_tests_and_even_the_generated_ones_pass() {
+    let cli = cli();
+    let _cluster = up(&cli, SHOP, &[]);
+
+    let rollout = |name: &str| {
+        format!(
+            "{{name: Deployment default/{name} rolls out, steps: [{{restart: {{kind: Deployment, namespace: default, name: {name}}}}}]}}"
+        )
+    };
+    let cases =
+        [(rollout("shop"), "proven"), (rollout("gone"), "nothing_wrong"), (String::new(), "nothing_wrong")];
+
+    for (test, result) in cases {
+        let plan = format!(
+            "{{apiVersion: seaworthy.dev/v1alpha1, kind: UpgradePlan, from: 1.36, soak: 1s, tests: [{test}], \
+             steps: [{{upgrade: addOns, to: 1.36, run: echo}}]}}"
+        );
+        cli.write("plan.yaml", plan);
+
+        let ran = run(&cli, &format!("{LIVE} --format json"));
+
+        assert_eq!(parsed(ran.exits(0))["verdict"]["result"].str(), result, "{}", ran.stdout);
+        std::fs::remove_file(cli.directory().join("plan.seaworthy.state.json")).unwrap();
+    }
+}
