@@ -118,7 +118,14 @@ fn roll_back(view: &View, rollback: &Rollback) -> Option<Fix> {
         kubectl(&format!("rollout undo --to-revision={revision}"), named),
     );
     let mut fix = match Manager::of(workload) {
-        Manager::Kubectl => undo,
+        Manager::Kubectl => match rollback.changed_by.as_deref().filter(|manager| may_repeat(manager)) {
+            // Another rollout of the same change can take away the pods that still work.
+            Some(program) => in_words(format!(
+                "make sure that {program} will not repeat its change, and then {}",
+                undo.text
+            )),
+            None => undo,
+        },
         Manager::Other(place) => in_words(format!("revert the change to {named} {place}")),
         Manager::Helm(release) => match release.way_back(view, rollback) {
             WayBack::OutsideHelm => undo,
@@ -139,6 +146,11 @@ fn roll_back(view: &View, rollback: &Rollback) -> Option<Fix> {
     }
     replace_stuck_pods(view, workload, &mut fix);
     Some(fix)
+}
+
+/// Returns whether a field manager may make its change again by itself. Only kubectl and Helm are known to write once and exit.
+fn may_repeat(manager: &str) -> bool {
+    !helm::is_kubectl(manager) && manager != "helm"
 }
 
 /// Returns whether a change to a workload's template replaces its pods.

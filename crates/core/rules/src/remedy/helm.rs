@@ -66,7 +66,7 @@ fn number(secret: &Value) -> Option<u64> {
     secret.label("version")?.parse().ok()
 }
 
-fn is_kubectl(manager: &str) -> bool {
+pub(super) fn is_kubectl(manager: &str) -> bool {
     manager.starts_with("kubectl")
 }
 

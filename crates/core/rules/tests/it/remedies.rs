@@ -65,6 +65,21 @@ fn git_and_operators_are_not_bypassed() {
 }
 
 #[test]
+fn a_program_that_may_repeat_its_change_is_stopped_before_a_rollback() {
+    let changed_by = |manager: &str| {
+        let entries = format!("[{{manager: {manager}, operation: Update, time: @11:30}}]");
+        bad_release().set("Deployment", &[("metadata.managedFields", &entries)])
+    };
+
+    let advice =
+        "make sure that rightsizer will not repeat its change, and then roll Deployment shop/web back";
+    assert_eq!(command(changed_by("rightsizer").says(advice)), "");
+
+    let by_hand = changed_by("kubectl-set");
+    assert_eq!(command(&by_hand), "kubectl -n shop rollout undo --to-revision=2 deployment web");
+}
+
+#[test]
 fn a_revision_with_a_healthy_pod_is_not_rolled_back() {
     let shop = bad_release().and(ready_pod("web-1-b", "10.8.0.2"));
     assert_eq!(command(shop.says("if the rollout is the cause")), "");
