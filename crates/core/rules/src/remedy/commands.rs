@@ -119,7 +119,7 @@ fn roll_back(view: &View, rollback: &Rollback) -> Option<Fix> {
     );
     let mut fix = match Manager::of(workload) {
         Manager::Kubectl => match rollback.changed_by.as_deref().filter(|manager| may_repeat(manager)) {
-            // Another rollout of the same change can take away the pods that still work.
+            // Another rollout of the same change can remove the pods that still work.
             Some(program) => in_words(format!(
                 "make sure that {program} will not repeat its change, and then {}",
                 undo.text
