@@ -50,6 +50,27 @@ fn active_checks_pass_on_a_simulated_cluster_and_clean_up() {
 
 #[test]
 #[ignore = "slow"]
+fn a_rollout_of_pods_that_crash_after_a_second_fails() {
+    const SCENARIO: &str = "
+apiVersion: seaworthy.dev/v1alpha1
+kind: Scenario
+metadata: {name: crash}
+kubernetesVersion: 1.36
+topology: {nodes: 3}
+behaviours: [{pods: {namePrefix: rollout}, exits: {after: 1s, code: 1}}]
+";
+
+    let cluster = cli();
+    cluster.write("crash.yaml", SCENARIO);
+    let running = up(&cluster, &["--scenario=crash.yaml"]);
+
+    let ran = cluster.run(["check", "--active=rollout", "--step-timeout=10s", "--kubeconfig=ship.yaml"]);
+    assert!(ran.exits(1).contains("ACTIVE_ROLLOUT_STUCK"), "{}", ran.transcript());
+    running.terminate().exits(0);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
     let cluster = cli();
     // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left

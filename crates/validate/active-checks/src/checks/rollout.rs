@@ -19,11 +19,18 @@ pub(super) static CHECK: Check = Check {
 
 const NAME: &str = "rollout";
 
+/// How long a pod must keep running to count as available. A container is ready as soon as it starts, so without this
+/// wait a rollout of pods that crash at once can complete. The controller rounds the start down to a whole second.
+const MIN_READY_SECONDS: i64 = 3;
+
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
     let template = resources.template(&CanaryPod::new(NAME, &["serve", NAME]));
     let deployment = value!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": NAME},
-        "spec": {"replicas": 2, "selector": {"matchLabels": {"role": NAME}}, "template": template},
+        "spec": {
+            "replicas": 2, "minReadySeconds": MIN_READY_SECONDS,
+            "selector": {"matchLabels": {"role": NAME}}, "template": template,
+        },
     });
     if let Err(error) = resources.create_in_namespace(DEPLOYMENTS, deployment).await {
         return results.fail(&error);
