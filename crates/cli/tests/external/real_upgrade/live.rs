@@ -8,7 +8,7 @@ use super::json::{full_name, items};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind};
 use super::prediction::{self, Report};
 use super::{start_cluster, traffic, workloads};
-use crate::external::real_cluster::CONTEXT;
+use crate::external::real_cluster::{CONTEXT, RealCluster};
 use serde_json::Value;
 use testkit::with_tools;
 
@@ -26,6 +26,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         cluster.kubectl("delete deployment slowstart --namespace shop");
         cluster.kubectl("delete service slowstart --namespace shop");
         cluster.kubectl("delete deployment slowstop --namespace tools");
+        delay_readiness_of_single_replicas(cluster);
         outcome::wait_until_settled(cluster);
 
         let mut plan = prediction::plan(VERSIONS, &["node1"]);
@@ -147,4 +148,22 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         ));
         Ok(())
     });
+}
+
+/// Makes the staged outages long enough to measure. These pods can otherwise be replaced within [`SHORTEST_OUTAGE`].
+fn delay_readiness_of_single_replicas(cluster: &RealCluster) {
+    let delay = |workload: &str| {
+        let path = "/spec/template/spec/containers/0/readinessProbe/initialDelaySeconds";
+        let patch = format!(r#"[{{"op":"add","path":"{path}","value":5}}]"#);
+        cluster.kubectl(&format!("patch {workload} --type json --patch '{patch}'"));
+        cluster.kubectl(&format!("rollout status {workload} --timeout 2m"));
+    };
+
+    delay("statefulset/ledger --namespace data");
+
+    // The new pods must also run on the node that is drained.
+    cluster.kubectl("cordon node2");
+    delay("deployment/admin --namespace shop");
+    delay("deployment/cache --namespace shop");
+    cluster.kubectl("uncordon node2");
 }
