@@ -11,7 +11,7 @@ report::define_codes! {
             "kube-controller-manager or kube-scheduler is not working.",
             "A ResourceQuota or an admission webhook rejects the pods.",
             "The cluster has no free capacity.",
-            "The test pods crash, for example because the image is for another architecture.",
+            "The test pods crash soon after they start.",
         ],
         why: "rollouts, pod replacement and autoscaling of other Deployments may be stuck too",
         remedy: &["check kube-controller-manager and kube-scheduler, and any quotas or admission webhooks that reject pods"],
