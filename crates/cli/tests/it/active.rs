@@ -71,6 +71,16 @@ behaviours: [{pods: {namePrefix: rollout}, exits: {after: 1s, code: 1}}]
 
 #[test]
 #[ignore = "slow"]
+fn the_wait_for_crashes_does_not_count_against_the_step_timeout() {
+    let cluster = cli();
+    let running = up(&cluster, &["--nodes=3"]);
+
+    cluster.run(["check", "--active=rollout", "--step-timeout=6s", "--kubeconfig=ship.yaml"]).exits(0);
+    running.terminate().exits(0);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
     let cluster = cli();
     // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left

@@ -155,15 +155,16 @@ impl<'a> TestResources<'a> {
         self.client.delete_by_uid(&path(resource, object.namespace(), Some(object.name())), object).await
     }
 
-    /// Waits until an object meets `condition`, and returns it. After the step timeout, the error is its last state.
+    /// Waits until an object meets `condition`, and returns it. After the step timeout and `extra`, the error is its last state.
     pub(crate) async fn wait_for(
         &self,
         (resource, namespace, name): (Resource, &str, &str),
+        extra: Duration,
         condition: impl Fn(&Value) -> bool,
     ) -> Result<Value, Value> {
         let target = Target::Named { collection: path(resource, namespace, None), name: name.to_owned() };
         let mut last = Value::Null;
-        let waited = target.wait(self.client, self.options.step_timeout, |read| {
+        let waited = target.wait(self.client, self.options.step_timeout.saturating_add(extra), |read| {
             match read {
                 Ok(Some(object)) if condition(&object) => return Break(object),
                 Ok(Some(object)) => last = object,

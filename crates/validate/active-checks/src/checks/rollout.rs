@@ -6,6 +6,7 @@ use crate::pod::CanaryPod;
 use crate::resources::{DEPLOYMENTS, TestResources};
 use object::{Value, value};
 use report::ObjectRef;
+use std::time::Duration;
 use view::{Workload, WorkloadKind};
 
 pub(super) static CHECK: Check = Check {
@@ -22,6 +23,9 @@ const NAME: &str = "rollout";
 /// How long a pod must keep running to count as available. A container is ready as soon as it starts, so without this
 /// wait a rollout of pods that crash at once can complete. The controller rounds the start down to a whole second.
 const MIN_READY_SECONDS: i64 = 3;
+/// The longest that this delays a step, which does not count against the user's timeout. A rollout replaces two pods
+/// in turn, and the controller may notice each a second late.
+const MIN_READY_DELAY: Duration = Duration::from_secs(2 * (MIN_READY_SECONDS.unsigned_abs() + 1));
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
     let template = resources.template(&CanaryPod::new(NAME, &["serve", NAME]));
@@ -54,7 +58,8 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             let deployment = Workload { object, kind: WorkloadKind::Deployment };
             deployment.is_rolled_out() && deployment.replicas().current == desired
         };
-        if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_complete).await {
+        let target = (DEPLOYMENTS, resources.namespace.as_str(), NAME);
+        if let Err(last) = resources.wait_for(target, MIN_READY_DELAY, is_complete).await {
             let conditions = last["status"]["conditions"].items().iter();
             let messages: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
             let title = format!("the test Deployment did not {step} in time: {}", messages.join(" "));
